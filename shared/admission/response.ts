@@ -137,12 +137,15 @@ function causesOf(causes: Causes): Causes {
 /** Control characters and lone surrogates: the API server drops a warning's, and JSON cannot carry the latter. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}]/gu
 
-/** Warnings on one line each, without duplicates, cut to the API server's limits; the last says how many did not fit. */
+/**
+ * Warnings on one line each, without duplicates. As long as all of them fit, the API server takes them whole; past that it cuts each one, and the
+ * last says how many did not fit.
+ */
 function cleanWarnings(warnings: readonly string[]): string[] {
-  const cleaned = warnings.map((warning) =>
-    cut(warning.replace(/\s+/g, ' ').replace(UNPRINTABLE, '').trim(), MAX_WARNING_CHARS),
-  )
-  const distinct = [...new Set(cleaned)].filter((warning) => warning !== '')
+  const lines = warnings.map((each) => each.replace(/\s+/g, ' ').replace(UNPRINTABLE, '').trim())
+  const whole = [...new Set(lines)].filter((warning) => warning !== '')
+  if (whole.reduce((sum, each) => sum + [...each].length, 0) <= MAX_WARNINGS_CHARS) return whole
+  const distinct = [...new Set(whole.map((warning) => cut(warning, MAX_WARNING_CHARS)))]
   const out: string[] = []
   let chars = 0
   for (const warning of distinct) {

@@ -117,16 +117,20 @@ describe('toReview', () => {
     },
     { name: 'duplicates are said once', warnings: ['a', 'a ', 'b'], expected: ['a', 'b'] },
     { name: 'an empty one is none', warnings: ['', ' \n', '\u0007'], expected: undefined },
-    { name: 'a long one is cut', warnings: ['ü'.repeat(300)], expected: [`${'ü'.repeat(255)}…`] },
     {
-      name: 'a cut never splits a character',
-      warnings: ['😀'.repeat(257)],
-      expected: [`${'😀'.repeat(255)}…`],
+      name: 'long ones stay whole while all of them fit',
+      warnings: ['ü'.repeat(4000), '😀'.repeat(96)],
+      expected: ['ü'.repeat(4000), '😀'.repeat(96)],
     },
     {
-      name: '256 characters fit whatever their UTF-16 length',
-      warnings: ['😀'.repeat(256)],
-      expected: ['😀'.repeat(256)],
+      name: 'each is cut where they do not, and no character is split',
+      warnings: ['ü'.repeat(4000), '😀'.repeat(257), 'short'],
+      expected: [`${'ü'.repeat(255)}…`, `${'😀'.repeat(255)}…`, 'short'],
+    },
+    {
+      name: '256 characters are not cut, whatever their UTF-16 length',
+      warnings: ['ü'.repeat(4000), '😀'.repeat(256)],
+      expected: [`${'ü'.repeat(255)}…`, '😀'.repeat(256)],
     },
   ])('warnings: $name', ({ warnings, expected }) => {
     expect(toReview(UID, admitted({ warnings }), 'validate').response.warnings).toEqual(expected)
