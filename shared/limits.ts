@@ -40,7 +40,7 @@ export const MAX_FAULTS = 1000
 /** Faults of one document that are spelled out in a message; the rest are counted. */
 export const MAX_LISTED_FAULTS = 20
 
-/** A warning, characters: longer ones are cut by the API server once 4,096 are used. */
+/** A warning where not all fit, characters: the API server cuts longer ones once 4,096 are used. */
 export const MAX_WARNING_CHARS = 256
 /** All warnings of one answer, characters. */
 export const MAX_WARNINGS_CHARS = 4096
@@ -272,6 +272,12 @@ export const MAX_REDIRECTS = 5
 export const MAX_CONCURRENT_CALLS = 6
 /** One registry request without an answer, milliseconds. */
 export const REGISTRY_CALL_TIMEOUT_MS = 5000
+/** A host that says nothing for so long is silent, milliseconds: registries answer in tenths of a second, and a deadline may end a call early. */
+export const SILENT_AFTER_MS = 1000
+/** For how long nobody waits for a silent host again, milliseconds: the webhooks of one request follow each other faster than that. */
+export const SILENCE_MS = 5000
+/** Silent hosts that are remembered, and how many of them one seal names. */
+export const MAX_SILENT_HOSTS = 20
 /** One KMS request without an answer, milliseconds. */
 export const KMS_CALL_TIMEOUT_MS = 1500
 /** Tries of one registry or KMS call, the first included; only throttling and 5xx are tried again. */

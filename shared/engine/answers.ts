@@ -13,7 +13,7 @@ import type {
   Verifier,
 } from '../signature/types.ts'
 import type { Asked, CallLedger, Question, Settled } from './calls.ts'
-import type { InquiryOptions, Live } from './inquiry.ts'
+import type { InquiryOptions, Live, Silence } from './inquiry.ts'
 import { readPayload } from './payload.ts'
 import type { TaggedImage } from './rare-calls.ts'
 
@@ -23,6 +23,7 @@ import type { TaggedImage } from './rare-calls.ts'
  */
 export class Answers {
   readonly #options: InquiryOptions
+  readonly #silence: Silence | undefined
   #session: RegistrySession | undefined
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
@@ -32,8 +33,14 @@ export class Answers {
   #isInDoubt = false
   #context: ContextSession | undefined
 
-  constructor(options: InquiryOptions) {
+  constructor(options: InquiryOptions, silence: Silence | undefined) {
     this.#options = options
+    this.#silence = silence
+  }
+
+  /** Hosts of registries that did not answer this request. */
+  get silent(): readonly string[] {
+    return this.#session?.silent ?? []
   }
 
   /** Outside calls of this request so far, for its record. */
@@ -236,7 +243,10 @@ export class Answers {
 
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
-    this.#session ??= registry.session(this.#options.signal)
+    if (this.#session === undefined) {
+      if (this.#silence) registry.noteSilence(this.#silence.hosts, this.#silence.since)
+      this.#session = registry.session(this.#options.signal)
+    }
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 

@@ -1,14 +1,16 @@
 import type { Host } from '../cel/types.ts'
-import { unreachable } from '../errors.ts'
+import { type AdmissionError, unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits.ts'
 import { type EvaluationResult, evaluate, matchConditions } from '../policy/evaluate.ts'
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
+import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { Subject } from '../policy/subject.ts'
 import { uncovered } from './call-parts.ts'
 import { type CallLedger, type Learned, newPass, type Pass, type Settled } from './calls.ts'
-import { describe, type Inconclusive } from './inconclusive.ts'
+import { describe } from './inconclusive.ts'
 import type { Inquiry } from './inquiry.ts'
+import { outage } from './outage.ts'
 
 /** A check of a signature or an attestation that did not help, and why: for the people who read the denial. */
 export interface Reason {
@@ -29,6 +31,10 @@ export interface Finding {
   images: readonly string[]
   /** The one that failed the policy, where it is one. */
   image?: string
+  /** The policy failed because that image has no digest. */
+  isUnpinned?: true
+  /** The mutate phase was to speak for the policy and did not. */
+  isMissing?: true
   /** Names of the exceptions that let something in, or allow values; at least one. */
   exceptions?: readonly string[]
   /** The exceptions are about the whole policy: it was not evaluated. */
@@ -133,13 +139,18 @@ function evaluateOnce(
   const [without, withThem] = [newPass('low'), newPass('high')]
   const low = evaluate(prepared, subject, hostOf(prepared, ledger, without), exemption)
   if (low.status === 'pending') return undefined
-  const told = () => withExceptions(toFinding(prepared, low, ledger), exemption)
+  const told = () => withExceptions(toFinding(prepared, low, subject, ledger), exemption)
   if (without.seen.length === 0 || low.status === 'pass') return told()
   const high = evaluate(prepared, subject, hostOf(prepared, ledger, withThem), exemption)
   if (high.status === 'pending') return undefined
-  return high.status === low.status
-    ? told()
-    : undecided(prepared, low, ledger, [...without.seen, ...withThem.seen])
+  if (high.status === low.status) return told()
+  const message = `failed to evaluate policy: could not verify ${describe([...without.seen, ...withThem.seen])}`
+  const found = failed(prepared, message, subject, ledger)
+  return {
+    ...found,
+    images: low.status === 'fail' ? low.images : [],
+    reasons: reasonsOf(found.learned ?? []),
+  }
 }
 
 /** An exception that applies and exempts none of the images is not why anything is let in. */
@@ -149,16 +160,27 @@ function withExceptions(found: Finding, exemption: PartialExemption | undefined)
   return exceptions.size === 0 ? found : { ...found, exceptions: [...exceptions].sort() }
 }
 
-function undecided(
+/** An error of a policy. Who did not answer stands first, where that is what the message is about. */
+function failed(
   prepared: PreparedPolicy,
-  result: EvaluationResult,
+  message: string,
+  subject: Subject,
   ledger: CallLedger,
-  unknown: readonly Inconclusive[],
 ): Finding {
-  const message = `failed to evaluate policy: could not verify ${describe(unknown)}`
-  const images = imagesIn(result)
-  const learned = learnedOf(prepared, images, ledger)
-  return { ...finding(prepared, 'error', message), images, learned, reasons: reasonsOf(learned) }
+  const images = imagesOf(prepared, subject)
+  const learned = learnedOf(prepared, images.status === 'ok' ? images.all : [], ledger)
+  const outages = learned.map(({ asked, settled }) => {
+    const error = unreadOf(settled)
+    return error && message.includes(error.message) ? outage(error, asked.image) : ''
+  })
+  const text = `${[...new Set(outages)].join('')}${message}`
+  return { ...finding(prepared, 'error', text), learned }
+}
+
+/** What kept a check, or the payload of a good attestation, from being read. */
+function unreadOf(settled: Settled): AdmissionError | undefined {
+  if (settled.status === 'inconclusive') return settled.error
+  return 'unread' in settled ? settled.unread : undefined
 }
 
 function hostOf({ policy }: PreparedPolicy, ledger: CallLedger, pass: Pass): Host {
@@ -168,9 +190,10 @@ function hostOf({ policy }: PreparedPolicy, ledger: CallLedger, pass: Pass): Hos
 function toFinding(
   prepared: PreparedPolicy,
   result: Exclude<EvaluationResult, { status: 'pending' }>,
+  subject: Subject,
   ledger: CallLedger,
 ): Finding {
-  if (result.status === 'error') return finding(prepared, 'error', result.message)
+  if (result.status === 'error') return failed(prepared, result.message, subject, ledger)
   const learned = learnedOf(prepared, result.images, ledger)
   return { prepared, ...result, learned, reasons: reasonsOf(learned) }
 }
@@ -210,10 +233,6 @@ function reasonOf(settled: Settled, image: string): string | undefined {
     default:
       return unreachable(settled)
   }
-}
-
-function imagesIn(result: EvaluationResult): readonly string[] {
-  return 'images' in result ? result.images : []
 }
 
 function finding(prepared: PreparedPolicy, status: Finding['status'], message: string): Finding {

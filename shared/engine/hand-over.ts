@@ -8,8 +8,9 @@ import {
 } from '../outcome/annotation.ts'
 import { sealContext } from '../outcome/context.ts'
 import { FactSet } from '../outcome/facts.ts'
+import { readOutcomes, recordHash } from '../outcome/record.ts'
 import { openSeal } from '../outcome/seal.ts'
-import type { KeyRing, Opened } from '../outcome/types.ts'
+import type { KeyRing, Opened, OutcomeRecord, Outcomes } from '../outcome/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { policyKey } from '../policy/types.ts'
 import type { Finding } from './evaluation.ts'
@@ -22,13 +23,17 @@ export type SealUse = 'open' | 'absent' | 'unused' | `refused: ${string}` | `una
 export interface HandOver {
   facts: FactSet
   use: SealUse
-  /** The annotation it came in, and until when (epoch milliseconds) it counts; only when it opened. */
-  seal?: { text: string; expiresAt: number }
+  /** The annotation it came in, and when (epoch milliseconds) it was made and ends; only when it opened. */
+  seal?: { text: string; issuedAt: number; expiresAt: number } & Pick<Outcomes, 'record' | 'silent'>
+  /** What policies were found to say, by name: the readable record, where the seal tells that it is ours. Words for people, never a verdict. */
+  told: ReadonlyMap<string, OutcomeRecord>
 }
+
+const NOTHING_TOLD: HandOver['told'] = new Map()
 
 /** A hand-over that proves nothing, and why. A new one each time: nothing of one request is ever in another's. */
 export function emptyHandOver(use: SealUse): HandOver {
-  return { facts: new FactSet(), use }
+  return { facts: new FactSet(), use, told: NOTHING_TOLD }
 }
 
 /** Opens the seal of a request's object. A seal that does not open proves nothing; that is not an error. */
@@ -42,13 +47,28 @@ export async function openHandOver(
     return emptyHandOver(text === undefined ? 'absent' : 'unused')
   }
   const opened = await openSeal(text, sealContext(request, cluster), keyRing, now(), signal)
-  return opened.status === 'open'
-    ? {
-        facts: FactSet.of(opened.outcomes),
-        use: 'open',
-        seal: { text, expiresAt: opened.expiresAt },
-      }
-    : emptyHandOver(useOf(opened))
+  if (opened.status !== 'open') return emptyHandOver(useOf(opened))
+  const { outcomes, issuedAt, expiresAt } = opened
+  return {
+    facts: FactSet.of(outcomes),
+    use: 'open',
+    seal: {
+      text,
+      issuedAt,
+      expiresAt,
+      ...(outcomes.record !== undefined && { record: outcomes.record }),
+      ...(outcomes.silent && { silent: outcomes.silent }),
+    },
+    told: await toldIn(annotationOf(request.object, OUTCOMES_ANNOTATION), outcomes.record),
+  }
+}
+
+async function toldIn(
+  text: string | undefined,
+  hash: string | undefined,
+): Promise<HandOver['told']> {
+  const isOurs = text !== undefined && hash !== undefined && hash === (await recordHash(text))
+  return isOurs ? readOutcomes(text) : NOTHING_TOLD
 }
 
 /**
@@ -57,7 +77,7 @@ export async function openHandOver(
  */
 export function lastingHandOver(handOver: HandOver, now: number, lifetimeMs: number): HandOver {
   const left = (handOver.seal?.expiresAt ?? now) - now
-  return left >= lifetimeMs / 2 ? handOver : emptyHandOver(handOver.use)
+  return left >= lifetimeMs / 2 ? handOver : { ...emptyHandOver(handOver.use), told: handOver.told }
 }
 
 /**
@@ -91,6 +111,7 @@ export function unevaluated(policies: readonly PreparedPolicy[], { facts }: Hand
       prepared,
       status: 'fail',
       message: 'policy not evaluated',
+      isMissing: true,
       auditAnnotations: {},
       images: [],
       reasons: [],

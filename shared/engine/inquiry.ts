@@ -6,11 +6,18 @@ import type { RegistryClient, ResolvedImage } from '../registry/types.ts'
 import type { Attestor, Verifier } from '../signature/types.ts'
 import type { Answers } from './answers.ts'
 import type { CallLedger, Question } from './calls.ts'
+import type { HandOver } from './hand-over.ts'
 
 /** The parts that talk to the outside. Loaded when the first question needs them: a covering seal needs neither. */
 export interface Live {
   registry: RegistryClient
   verifier: Verifier
+}
+
+/** Hosts that did not answer, and when that was found out, epoch milliseconds. */
+export interface Silence {
+  hosts: readonly string[]
+  since: number
 }
 
 /** What an inquiry of one request needs. */
@@ -29,6 +36,7 @@ export interface InquiryOptions {
 export class Inquiry {
   readonly #options: InquiryOptions
   #answers: Answers | undefined
+  #silence: Silence | undefined
 
   constructor(options: InquiryOptions) {
     this.#options = options
@@ -37,6 +45,16 @@ export class Inquiry {
   /** Outside calls of this request so far, for its record. */
   get calls(): Readonly<Record<string, number>> {
     return this.#answers?.calls ?? { registry: 0, kms: 0, cacheHits: 0 }
+  }
+
+  /** Hosts of registries that did not answer this request. */
+  get silent(): readonly string[] {
+    return this.#answers?.silent ?? []
+  }
+
+  /** What another phase or webhook of the same request has just found out: nobody waits for these hosts again. */
+  noteSilence({ seal }: HandOver): void {
+    if (seal?.silent) this.#silence = { hosts: seal.silent, since: seal.issuedAt }
   }
 
   /** True once anything that this request asked could not be told. */
@@ -66,7 +84,7 @@ export class Inquiry {
 
   async #load(): Promise<Answers> {
     const { Answers } = await import('./answers.ts')
-    this.#answers ??= new Answers(this.#options)
+    this.#answers ??= new Answers(this.#options, this.#silence)
     return this.#answers
   }
 }

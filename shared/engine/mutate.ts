@@ -17,10 +17,11 @@ import { applyPolicies } from './application.ts'
 import { appliedPolicies } from './applied.ts'
 import { CallLedger } from './calls.ts'
 import { evaluateAll } from './evaluation.ts'
+import { withPinningFailures } from './explaining.ts'
 import { lastingHandOver, openHandOver } from './hand-over.ts'
 import type { Isolate } from './isolate.ts'
 import { keepDigests, pinImages } from './pinning.ts'
-import { publicFault, toRecord, toResults, unpinnedWarnings } from './reporting.ts'
+import { publicFault, toRecord, toResults, unpinnedWarnings, warningsOf } from './reporting.ts'
 import { requireEvidence } from './required.ts'
 import { sealFindings } from './sealing.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
@@ -56,21 +57,31 @@ async function mutate(
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
   const pinning = await pinImages(applied.policies, original, inquiry)
   const pinned = withPatches(request, pinning.patches)
-  const handOver = lastingHandOver(
-    await openHandOver(pinned, call, options),
-    options.now(),
-    options.outcomes.lifetimeMs,
-  )
+  const opened = await openHandOver(pinned, call, options)
+  inquiry.noteSilence(opened)
+  const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)
   const ledger = new CallLedger(handOver.facts, { isSealed: () => false })
   // With nothing to pin it is the same object, and its images are known already.
   const subject = pinned === request ? original : subjectOf(pinned, original)
   const { exemptions } = applied
   const evaluated = await evaluateAll(applied.policies, subject, { ledger, inquiry, exemptions })
-  const findings = requireEvidence([...applied.findings, ...evaluated], subject, ledger)
-  const sealed = await sealFindings(findings, pinned, call, { ...options, ledger, handOver })
+  const found = requireEvidence([...applied.findings, ...evaluated], subject, ledger)
+  const findings = withPinningFailures(found, pinning.failures)
+  const { silent } = inquiry
+  const sealed = await sealFindings(findings, pinned, call, {
+    ...options,
+    ledger,
+    handOver,
+    silent,
+  })
   const decision = admitted({
     patch: [...kept, ...pinning.patches, ...annotationsOn(pinned, sealed.annotations)],
-    warnings: [...unpinnedWarnings(pinning.failures), ...decide(toResults(findings)).warnings],
+    warnings: [
+      ...unpinnedWarnings(pinning.failures, findings),
+      ...decide(toResults(findings)).warnings,
+      // The validate phase will know no reasons of its own.
+      ...(options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
+    ],
     record: {
       ...toRecord(findings, { inquiry, seal: handOver.use }),
       pinned: pinning.patches.length,

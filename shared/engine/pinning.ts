@@ -9,6 +9,7 @@ import type { CompiledPolicy } from '../policy/types.ts'
 import { applyPolicies } from './application.ts'
 import type { Inquiry } from './inquiry.ts'
 import type { Isolate } from './isolate.ts'
+import { outage } from './outage.ts'
 import type { EngineCall } from './types.ts'
 
 /** Digests appended to images, and the images for which that was not possible. */
@@ -20,7 +21,7 @@ export interface Pinning {
 /** What a policy wanted pinned and could not be. */
 export interface PinningFailure {
   policy: CompiledPolicy
-  /** Upstream's text, of the rule `mutateDigest`: every image with why its digest could not be resolved. */
+  /** Who does not answer, and upstream's text, of the rule `mutateDigest`: every image with why its digest could not be resolved. */
   message: string
 }
 
@@ -45,35 +46,43 @@ export async function pinImages(
     }
   }
   const digests = new Map<string, string>()
-  const failures = new Map<string, string>()
+  const failures = new Map<string, Failure>()
   await Promise.all(
     [...wanted].map(async ([image, by]) => {
       try {
         digests.set(image, await digestOf(image, by, inquiry))
       } catch (thrown) {
-        const { message } = toAdmissionError(thrown, 'resolving')
-        failures.set(image, `failed to resolve digest for image ${image}: ${message}`)
+        const error = toAdmissionError(thrown, 'resolving')
+        const text = `failed to resolve digest for image ${image}: ${error.message}`
+        failures.set(image, { text, outage: outage(error, image) })
       }
     }),
   )
   return { patches: pinPatches(places, digests), failures: byPolicy(wanted, failures) }
 }
 
+/** Why an image has no digest, and who does not answer. */
+interface Failure {
+  text: string
+  outage: string
+}
+
 /** In the order of the policies, and of the images in the object. */
 function byPolicy(
   wanted: ReadonlyMap<string, readonly CompiledPolicy[]>,
-  failures: ReadonlyMap<string, string>,
+  failures: ReadonlyMap<string, Failure>,
 ): PinningFailure[] {
-  const texts = new Map<CompiledPolicy, string[]>()
+  const all = new Map<CompiledPolicy, Failure[]>()
   for (const [image, policies] of wanted) {
-    const text = failures.get(image)
-    if (text === undefined) continue
-    for (const policy of policies) texts.set(policy, [...(texts.get(policy) ?? []), text])
+    const failure = failures.get(image)
+    if (failure === undefined) continue
+    for (const policy of policies) all.set(policy, [...(all.get(policy) ?? []), failure])
   }
-  return [...texts].map(([policy, each]) => ({
-    policy,
-    message: `failed to update digest: ${each.join('; ')}`,
-  }))
+  return [...all].map(([policy, each]) => {
+    const outages = [...new Set(each.map((failure) => failure.outage))]
+    const texts = each.map(({ text }) => text)
+    return { policy, message: `${outages.join('')}failed to update digest: ${texts.join('; ')}` }
+  })
 }
 
 /**

@@ -64,16 +64,21 @@ function failedImages({ image, reasons }: Finding): FailedImage[] {
   return [...found].map(([name, texts]) => ({ image: name, reason: texts.join('; ') }))
 }
 
-/** What the mutate phase could not pin, for policies that do more than audit. */
-export function unpinnedWarnings(failures: readonly PinningFailure[]): string[] {
+/** What the mutate phase could not pin, for policies that do more than audit. Those that are against the request for it say so themselves. */
+export function unpinnedWarnings(
+  failures: readonly PinningFailure[],
+  findings: readonly Finding[],
+): string[] {
+  const speaking = findings.filter(({ isUnpinned }) => isUnpinned)
   return failures
+    .filter(({ policy }) => !speaking.some(({ prepared }) => prepared.policy === policy))
     .filter(({ policy }) => policy.validationActions.some((action) => action !== 'Audit'))
     .map(({ policy, message }) => `Policy ${policy.name} error: ${message}`)
 }
 
 /**
- * Why signatures did not count, one warning each: the policy's own message says what it wants, not what was found. The reason
- * comes first, because a long warning loses its end. Policies that only audit stay silent.
+ * Why signatures did not count, one warning each, unless the message says it already: the policy's own says what it wants, not what was found.
+ * The reason comes first, because a long warning loses its end. Policies that only audit stay silent.
  */
 export function warningsOf(findings: readonly Finding[]): string[] {
   const told = findings.filter(({ status, prepared }) => {
@@ -82,11 +87,13 @@ export function warningsOf(findings: readonly Finding[]): string[] {
       prepared.policy.validationActions.some((name) => name !== 'Audit')
     )
   })
-  const texts = told.flatMap(({ reasons }) =>
-    reasons.map(
-      ({ image, attestor, attestation, reason }) =>
-        `${reason} (${attestation === undefined ? '' : `attestation ${attestation}, `}attestor ${attestor}, image ${image})`,
-    ),
+  const texts = told.flatMap(({ message, reasons }) =>
+    reasons
+      .filter(({ reason }) => !message.includes(reason))
+      .map(
+        ({ image, attestor, attestation, reason }) =>
+          `${reason} (${attestation === undefined ? '' : `attestation ${attestation}, `}attestor ${attestor}, image ${image})`,
+      ),
   )
   return [...new Set(texts)].slice(0, MAX_REASON_WARNINGS)
 }

@@ -1,10 +1,11 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { pinnedDigest } from '../image/pin.ts'
+import { MAX_SILENT_HOSTS } from '../limits.ts'
 import type { OutcomeAnnotations } from '../outcome/annotation.ts'
 import { sealContext } from '../outcome/context.ts'
 import { FactSet } from '../outcome/facts.ts'
-import { formatOutcomes } from '../outcome/record.ts'
+import { formatOutcomes, recordHash } from '../outcome/record.ts'
 import { sealOutcomes } from '../outcome/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../outcome/types.ts'
 import { TAG_CALL } from '../policy/images.ts'
@@ -18,6 +19,8 @@ import type { EngineCall } from './types.ts'
 /** What a seal is made from, and with. */
 export interface SealingOptions {
   ledger: CallLedger
+  /** Hosts of registries that did not answer this request. */
+  silent: readonly string[]
   /** What came in, and may be kept as it is. */
   handOver: HandOver
   keyRing?: KeyRing
@@ -34,7 +37,7 @@ export interface Sealed {
 /**
  * The two annotations for what the policies found. A seal that came in and proves the same is kept to the letter, so that a reinvoked
  * mutate changes nothing; a new one that rests on facts of the old never outlives it. What that seal says of policies that this call is
- * not about stays: they are another webhook's, which came before. The readable record is this call's alone, since anybody can write one.
+ * not about stays, and so does what the readable record does: they are another webhook's, which came before.
  */
 export async function sealFindings(
   findings: readonly Finding[],
@@ -46,20 +49,26 @@ export async function sealFindings(
   const others = ofOthers(handOver, findings)
   // On a failed-open policy nothing was found out.
   const told = findings.filter((finding) => !finding.failedOpen)
-  if (told.length === 0 && isEmpty(others)) return { annotations: {} }
-  const outcomes = formatOutcomes(new Map(told.map((f) => [f.prepared.policy.name, record(f)])))
+  const records = new Map(handOver.told)
+  for (const { prepared } of findings) records.delete(prepared.policy.name)
+  if (told.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
+  for (const finding of told) records.set(finding.prepared.policy.name, record(finding))
+  const outcomes = formatOutcomes(records)
   const evaluated = told.filter((finding) => !finding.exempt)
-  if ((evaluated.length === 0 && isEmpty(others)) || keyRing === undefined) {
-    return { annotations: { outcomes } }
-  }
+  const isAlone = evaluated.length === 0 && handOver.told.size === 0 && isEmpty(others)
+  if (isAlone || keyRing === undefined) return { annotations: { outcomes } }
   const context = sealContext(request, call.cluster)
   try {
+    const beside = {
+      ...(outcomes !== undefined && { record: await recordHash(outcomes) }),
+      silent: options.silent.slice(0, MAX_SILENT_HOSTS),
+    }
     const proven = provenBy(evaluated, ledger, others)
     const key = () => keyRing.current(options.now(), call.signal)
-    const seal = await sealed(proven, context, key, options).catch((thrown) => {
+    const seal = await sealed(proven, beside, context, key, options).catch((thrown) => {
       const isTooLarge = thrown instanceof AdmissionError && thrown.code === 'SEAL_TOO_LARGE'
       if (!isTooLarge || isEmpty(others)) throw thrown
-      return sealed(provenBy(evaluated, ledger, NO_OUTCOMES), context, key, options)
+      return sealed(provenBy(evaluated, ledger, NO_OUTCOMES), beside, context, key, options)
     })
     return { annotations: seal === undefined ? { outcomes } : { outcomes, seal } }
   } catch (thrown) {
@@ -70,17 +79,21 @@ export async function sealFindings(
 /** The text of the seal, or undefined when what it would rest on has ended. Throws as `sealOutcomes` and the key ring do. */
 async function sealed(
   { facts, isBorrowed }: Proven,
+  beside: Pick<Outcomes, 'record' | 'silent'>,
   context: SealContext,
   currentKey: () => ReturnType<KeyRing['current']>,
   { handOver, outcomes, now }: SealingOptions,
 ): Promise<string | undefined> {
-  if (handOver.seal !== undefined && isSame(facts, handOver.facts)) return handOver.seal.text
+  const { seal } = handOver
+  if (seal !== undefined && seal.record === beside.record && isSame(facts, handOver.facts)) {
+    return seal.text
+  }
   const at = now()
   const lifetime = isBorrowed
-    ? Math.min(outcomes.lifetimeMs, (handOver.seal?.expiresAt ?? at) - at)
+    ? Math.min(outcomes.lifetimeMs, (seal?.expiresAt ?? at) - at)
     : outcomes.lifetimeMs
   if (lifetime <= 0) return undefined
-  return sealOutcomes(facts.outcomes(), context, await currentKey(), at, lifetime)
+  return sealOutcomes({ ...facts.outcomes(), ...beside }, context, await currentKey(), at, lifetime)
 }
 
 const NO_OUTCOMES: Outcomes = { policies: [], facts: [] }

@@ -1,14 +1,15 @@
+import { isKept } from '../admission/owner.ts'
 import { denied } from '../admission/response.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
 import { isPinned } from '../image/pin.ts'
-import { isAffected } from '../policy/affected.ts'
 import { bringsImages } from '../policy/new-images.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type Subject, subjectOf } from '../policy/subject.ts'
 import { applyPolicies } from './application.ts'
 import { CallLedger } from './calls.ts'
-import { withoutJudgedPods } from './controlled.ts'
 import { evaluateAll } from './evaluation.ts'
+import { inWordsOf } from './explaining.ts'
 import {
   emptyHandOver,
   isHandedOver,
@@ -16,9 +17,9 @@ import {
   strictRefusal,
   unevaluated,
 } from './hand-over.ts'
+import type { Inquiry } from './inquiry.ts'
 import type { Isolate } from './isolate.ts'
 import { requireEvidence } from './required.ts'
-import { markStanding } from './standing.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
 
@@ -45,9 +46,8 @@ async function validate(
   const inquiry = isolate.inquiryFor(call)
   const subject = subjectOf(request)
   const selected = await isolate.select(request, call)
-  const judging = await withoutJudgedPods(selected, subject, call, isolate, inquiry)
-  const isNew = bringsImages(judging, subject)
-  const concerned = isNew ? judging : judging.filter((each) => isAffected(each, subject))
+  const isNew = bringsImages(selected, subject)
+  const concerned = await concernedOf(selected, subject, { call, isolate, inquiry, isNew })
   const applied = await applyPolicies(concerned, subject, call, isolate, inquiry)
   const { policies, exemptions, findings: settled } = applied
   const isStrict =
@@ -56,15 +56,41 @@ async function validate(
   if (refusal !== undefined) return denied(refusal)
   const handOver =
     policies.length > 0 ? await openHandOver(request, call, options) : emptyHandOver('unused')
+  inquiry.noteSilence(handOver)
   const missing = isStrict ? unevaluated(policies, handOver) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const isSealed = (image: string) => isStrict && canBeSealed(image, subject)
   const ledger = new CallLedger(handOver.facts, { isSealed })
   const evaluated = await evaluateAll(covered, subject, { ledger, inquiry, exemptions })
-  const findings = requireEvidence([...settled, ...missing, ...evaluated], subject, ledger)
-  if (isNew) return verdictOn(findings, inquiry, handOver.use)
+  const found = requireEvidence([...settled, ...missing, ...evaluated], subject, ledger)
+  const findings = inWordsOf(handOver, found)
+  if (isNew || findings.every(({ status }) => status === 'pass')) {
+    return verdictOn(findings, inquiry, handOver.use)
+  }
+  const { markStanding } = await import('./standing.ts')
   const standing = { ledger, inquiry, now: options.now, counting: call.exceptions }
   return verdictOn(await markStanding(findings, subject, standing), inquiry, handOver.use)
+}
+
+/** Of the policies that match, those that have to judge the request. Objects live on after their creation, and most of what happens to them is nobody's business. */
+async function concernedOf(
+  selected: readonly PreparedPolicy[],
+  subject: Subject,
+  {
+    isNew,
+    call,
+    isolate,
+    inquiry,
+  }: { isNew: boolean; call: EngineCall; isolate: Isolate; inquiry: Inquiry },
+): Promise<readonly PreparedPolicy[]> {
+  let concerned = selected
+  if (isKept(subject.request)) {
+    const { withoutJudgedPods } = await import('./controlled.ts')
+    concerned = await withoutJudgedPods(selected, subject, call, isolate, inquiry)
+  }
+  if (isNew || concerned.length === 0) return concerned
+  const { isAffected } = await import('../policy/affected.ts')
+  return concerned.filter((each) => isAffected(each, subject))
 }
 
 /** The mutate phase pins only what an update brings in, and nothing lasting is known of a tag that stood there before. */

@@ -21,7 +21,7 @@ export interface SealBody {
  * `{iat, exp, policies: [[name, hash, evaluated]], functions, images, attestors, facts: [[policy, function, image, attestor]]}`. An attestor
  * that expressions gave texts is `[name, hash of them]`. A fact
  * about an attestation has two more, into `attestations` and `blobs: [[digest, size]]`, which are there only with such facts: who knows
- * neither refuses the body. The digest of a fact is the end of its image; facts about images that are not pinned to theirs are left
+ * neither refuses the body. `record` and `silent` are there where there is something to say, and whoever does not know them does without. The digest of a fact is the end of its image; facts about images that are not pinned to theirs are left
  * out. Throws `SEAL_TOO_LARGE`.
  */
 export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
@@ -58,6 +58,8 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
       attestors: attestors.rows,
       ...(attestations.size === 0 ? {} : { attestations: attestations.rows, blobs: blobs.rows }),
       facts,
+      ...(outcomes.record !== undefined && { record: outcomes.record }),
+      ...(outcomes.silent?.length && { silent: [...outcomes.silent] }),
     }),
   )
   if (bytes.length > MAX_SEAL_BYTES) {
@@ -101,8 +103,12 @@ export function decodeBody(bytes: Uint8Array): SealBody {
     }
   })
   const evaluated = policies.filter(([, , flag]) => flag === 1)
+  const record = getOwn(body, 'record')
+  const silent = getOwn(body, 'silent') === undefined ? [] : list(body, 'silent').map(text)
   return {
     outcomes: {
+      ...(record !== undefined && { record: text(record) }),
+      ...(silent.length > 0 && { silent }),
       policies: evaluated.map(([policy, hash]) => ({
         policy: text(policy),
         policyHash: text(hash),

@@ -1,5 +1,5 @@
-import { utf8 } from '../bytes.ts'
-import { goJson, goJsonString, type JsonValue } from '../json.ts'
+import { sha256, toHex, utf8 } from '../bytes.ts'
+import { goJson, goJsonString, type JsonValue, parseJson } from '../json.ts'
 import { MAX_OUTCOMES_BYTES } from '../limits.ts'
 import type { OutcomeRecord } from './types.ts'
 
@@ -26,6 +26,22 @@ export function formatOutcomes(
   if (fits(bare, maxBytes)) return bare
   const statuses = write(records, ({ status }) => ({ status }))
   return fits(statuses, maxBytes) ? statuses : undefined
+}
+
+/** What a seal knows the text of a record by. */
+export async function recordHash(text: string): Promise<string> {
+  return toHex(await sha256(utf8(text)))
+}
+
+/** The records in a text that `formatOutcomes` wrote. Policies that did not match are left out. */
+export function readOutcomes(text: string): Map<string, OutcomeRecord> {
+  const records = parseJson(text) as unknown as Record<string, Partial<OutcomeRecord>>
+  return new Map(
+    Object.entries(records).flatMap(([policy, record]) => {
+      const { name = '', ruleType = 'ImageVerify', message = '', status, ...rest } = record
+      return status === undefined ? [] : [[policy, { ...rest, name, ruleType, message, status }]]
+    }),
+  )
 }
 
 function write(

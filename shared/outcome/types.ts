@@ -27,6 +27,10 @@ export interface Fact {
 export interface Outcomes {
   policies: readonly { policy: string; policyHash: string }[]
   facts: readonly Fact[]
+  /** SHA-256 hex of the readable record that was written with the seal: this tells ours from one that anybody wrote. */
+  record?: string
+  /** Hosts of registries that did not answer. */
+  silent?: readonly string[]
 }
 
 /** What a seal is bound to besides its body; recomputed from the request by whoever opens it. */

@@ -76,6 +76,8 @@ export type EvaluationResult =
       images: readonly string[]
       /** The one that failed the policy, where it is one. */
       image?: string
+      /** The policy failed because that image has no digest. */
+      isUnpinned?: true
       /** Matched images that are exempt, by exception. */
       exempted?: ReadonlyMap<string, string>
     }
@@ -150,7 +152,7 @@ function missingDigest(
       return failure(`failed to parse image reference ${image}: ${known.message}`)
     }
     const message = `image ${image} does not have a digest`
-    return { status: 'fail', message, auditAnnotations: {}, images, image }
+    return { status: 'fail', message, auditAnnotations: {}, images, image, isUnpinned: true }
   }
   return undefined
 }

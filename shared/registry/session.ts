@@ -42,6 +42,7 @@ class Budget {
   readonly context: CallContext
   /** Sessions with logins of their own, by the names of those. */
   readonly sessions = new Map<string, RegistrySession>()
+  readonly silent = new Set<string>()
   calls = 0
   #bytes = 0
 
@@ -55,6 +56,7 @@ class Budget {
         this.calls++
       },
       onBytes: (count) => this.#spend(count),
+      onSilence: (host) => this.silent.add(host),
     }
   }
 
@@ -83,6 +85,10 @@ class OneSession implements RegistrySession {
 
   get calls(): number {
     return this.#budget.calls
+  }
+
+  get silent(): readonly string[] {
+    return [...this.#budget.silent]
   }
 
   get context(): CallContext {

@@ -75,9 +75,13 @@ export interface RegistrySession {
   readonly context: CallContext
   /** HTTP requests of the request made so far, whatever their logins. */
   readonly calls: number
+  /** Hosts that did not answer this request. */
+  readonly silent: readonly string[]
 }
 
-/** One per isolate; keeps tokens between requests, nothing else. */
+/** One per isolate; keeps tokens between requests, and for seconds which hosts do not answer. Nothing else. */
 export interface RegistryClient {
   session(signal: AbortSignal): RegistrySession
+  /** What another function has just found out: these hosts did not answer it at that time, epoch milliseconds. */
+  noteSilence(hosts: readonly string[], since: number): void
 }

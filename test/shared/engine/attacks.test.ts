@@ -51,6 +51,7 @@ function knowing(answerFor: (image: string, attestor: string) => Answer): Partia
 }> {
   const session = {
     calls: 0,
+    silent: [],
     resolve: async (reference) => ({
       reference,
       repository: { host: 'registry.example', repository: reference.repository },
@@ -67,7 +68,7 @@ function knowing(answerFor: (image: string, attestor: string) => Answer): Partia
     },
   }
   const live: Live = {
-    registry: { session: () => session },
+    registry: { session: () => session, noteSilence: () => undefined },
     verifier: {
       kmsCalls: 0,
       recall: () => undefined,
@@ -144,7 +145,7 @@ describe('a signature that could not be checked', () => {
     const { allowed, message } = await verdictOf(expression, half)
     expect(allowed).toBe(false)
     expect(message).toMatch(
-      /^Policy signed error: failed to evaluate policy: (could not verify image|.*composited variable)/,
+      /^Policy signed error: the key service is unavailable: failed to evaluate policy: (could not verify image|.*composited variable)/,
     )
   })
 
@@ -938,6 +939,6 @@ describe('a seal', () => {
     const kept = (patched(forged, mutated).metadata as JsonObject).annotations as JsonObject
     expect(kept[SEAL_ANNOTATION]).not.toBe(annotations[SEAL_ANNOTATION])
     expect(kept[OUTCOMES_ANNOTATION]).not.toBe(annotations[OUTCOMES_ANNOTATION])
-    expect(mutated.warnings.join()).toMatch(/before the deadline/)
+    expect(kept[OUTCOMES_ANNOTATION]).toMatch(/before the deadline/)
   })
 })

@@ -341,7 +341,7 @@ describe('an attestation that does not count', () => {
         one,
       ),
     ).toMatch(
-      /^Policy built error: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
+      /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
     )
   })
 
@@ -485,7 +485,7 @@ describe('extractPayload', () => {
       world.registry.faults.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
       const validations = [{ expression: `${COUNT} > 0` }, { expression: `${PAYLOAD} != null` }]
       expect(await verdict(policy({ validations }), one)).toMatch(
-        /^Policy built error: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
+        /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
       )
       expect(await verdict(policy(only(`${COUNT} > 0`)), one)).toBe('admitted')
     })
@@ -523,7 +523,7 @@ describe('extractPayload', () => {
     expect(await verdict(policy({ attestors, ...only(`${count} > 0`) }), one)).toBe('admitted')
     const both = `${count} > 0 && ${PAYLOAD}.predicate.runs == 3`
     expect(await verdict(policy({ attestors, ...only(both) }), one)).toMatch(
-      /^Policy built error: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor unknown: no KMS here/,
+      /^Policy built error: the key service is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor unknown: no KMS here/,
     )
     // Nor while a signature is left out of a count: with it the payload might not have been asked for.
     const signed = await world.push('attested/signed', ['release'])
@@ -838,9 +838,7 @@ describe('what the seal hands over', () => {
   test('under the strict contract an attestation that the seal does not cover is refused', async () => {
     const one = await attested({}, 'other')
     const { final, fresh } = await handedOver(one, verifyOnly(), STRICT)
-    expect(said(await validate(fresh, final))).toMatch(
-      /^Policy built failed: it is false \| image \S+ is not covered by the sealed outcomes of the mutate phase \(attestation slsa/,
-    )
+    expect(said(await validate(fresh, final))).toBe('Policy built failed: it is false')
     expect(urls()).toEqual([])
   })
 

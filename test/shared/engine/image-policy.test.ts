@@ -218,7 +218,7 @@ describe('the seal', () => {
     expect(validated.allowed).toBe(allowed)
     if (!allowed) {
       expect(validated.status?.message).toMatch(
-        /^Policy signed error: failed to evaluate policy: .*could not verify image .*connection failed/,
+        /^Policy signed error: registry \S+ is unavailable: failed to evaluate policy: .*could not verify image .*connection failed/,
       )
     }
   })
@@ -512,15 +512,14 @@ describe('actions, required evidence and digests', () => {
 })
 
 describe('when the outside fails', () => {
-  test('a registry that is down leaves the tag unpinned, says so, and validate denies', async () => {
+  test('a registry that is down leaves the tag unpinned, and the denial says so', async () => {
     world.registry.faults.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)])
     const { mutated, validated } = await admit(engine, podWith([signed.tagged]))
-    expect(mutated.allowed).toBe(true)
-    expect(mutated.warnings[0]).toMatch(
-      /^Policy signed error: failed to update digest: failed to resolve digest for image .*connection failed/,
+    expect([mutated.allowed, mutated.warnings, validated.warnings]).toEqual([true, [], []])
+    expect(validated.status?.message).toMatch(
+      /^Policy signed error: registry \S+ is unavailable: failed to update digest: failed to resolve digest for image .*connection failed/,
     )
-    expect(validated.status?.message).toMatch(/does not have a digest$/)
   })
 
   test('a registry that serves other bytes for a digest is not believed', async () => {

@@ -528,19 +528,15 @@ test('one gone image costs no other its digest, and denies (IVP-08)', async () =
   const mutated = await call('ivpol/mutate', requestFor(object))
   const patch = decodePatch(mutated.patch).filter(({ path }) => path.startsWith('/spec'))
   expect(patch).toEqual([{ op: 'replace', path: '/spec/containers/0/image', value: signed.pinned }])
-  expect(mutated.warnings[0]).toMatch(
-    /^Policy pin error: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: /,
-  )
   const final = applyPatch(object, decodePatch(mutated.patch))
   const again = await call('ivpol/mutate', requestFor(final))
   expect(again.patch).toBeUndefined()
   const validated = await call('ivpol/validate', requestFor(final))
-  expect(validated.status.message).toBe(`Policy pin failed: image ${gone} does not have a digest`)
+  const { message } = validated.status
+  expect(message).toMatch(
+    /^Policy pin error: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*no manifest 1\.0$/,
+  )
   expect(validated.status.details.causes).toEqual([
-    {
-      reason: 'ImageVerificationFailed',
-      field: `pin[${gone}]`,
-      message: `Policy pin failed: image ${gone} does not have a digest`,
-    },
+    { reason: 'ImageVerificationError', field: `pin[${gone}]`, message },
   ])
 })

@@ -6,6 +6,7 @@ const D = `sha256:${'a'.repeat(64)}`
 describe('pinPatches', () => {
   const image = (pointer: string, text: string) => ({
     extractor: 'containers',
+    container: 'app',
     pointer,
     image: text,
   })

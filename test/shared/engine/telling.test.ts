@@ -1,0 +1,93 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { JsonObject } from '#shared/admission/types.ts'
+import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
+import {
+  admit,
+  callFor,
+  createWorld,
+  type PushedImage,
+  patched,
+  podWith,
+  policyText,
+  requestFor,
+  said,
+  type World,
+} from '#test/fakes/world.ts'
+
+/** What people read of a denial, and what tools read of an object. */
+
+let world: World
+let signed: PushedImage
+let unsigned: PushedImage
+
+beforeAll(async () => {
+  world = await createWorld()
+  signed = await world.push('shop/signed', ['release'])
+  unsigned = await world.push('shop/unsigned', [])
+})
+afterAll(() => world.close())
+beforeEach(() => world.reset())
+
+const STRICT = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
+
+test('ten policies that differ in name only let a signed image in', async () => {
+  const texts = Array.from({ length: 12 }, (_, i) => policyText(world.keys, { name: `same-${i}` }))
+  const engine = await world.engine(texts)
+  const { validated } = await admit(engine, podWith([signed.tagged]))
+  expect(said(validated)).toBe('admitted')
+  const denied = await engine.validate(requestFor(podWith([unsigned.pinned])), callFor())
+  expect(denied.status?.details?.causes).toHaveLength(12)
+})
+
+describe('under the strict contract', () => {
+  test('the message of the policy comes first, and the reason from the phase that knows it', async () => {
+    const engine = await world.engine([policyText(world.keys)], STRICT)
+    const { mutated, validated } = await admit(engine, podWith([unsigned.tagged]))
+    expect(said(validated)).toBe('Policy signed failed: every image must be signed')
+    expect(mutated.warnings).toEqual([expect.stringMatching(/^no signature.*attestor release/)])
+  })
+
+  test('a registry that is down is named', async () => {
+    world.registry.faults.add({ kind: 'down' })
+    const engine = await world.engine([policyText(world.keys)], STRICT)
+    for (const image of [signed.tagged, signed.pinned]) {
+      const { validated } = await admit(engine, podWith([image]))
+      expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable: /)
+    }
+  })
+})
+
+describe('the readable record', () => {
+  const texts = () => ['first', 'second'].map((name) => policyText(world.keys, { name }))
+  const recordOf = (object: JsonObject) => {
+    const { annotations } = object.metadata as { annotations: Record<string, string> }
+    return JSON.parse(annotations[OUTCOMES_ANNOTATION] ?? '{}')
+  }
+
+  test('names every policy that any webhook asked about, also those that could not tell', async () => {
+    world.registry.faults.add({ kind: 'status', status: 500 }, { on: /\.sig|referrers/ })
+    const engine = await world.engine(texts())
+    let object = podWith([signed.pinned])
+    for (const name of ['first', 'second', 'first']) {
+      object = patched(
+        object,
+        await engine.mutate(requestFor(object), callFor({ policies: [name] })),
+      )
+    }
+    expect(recordOf(object)).toMatchObject({
+      first: { status: 'error' },
+      second: { status: 'error' },
+    })
+  })
+
+  test('takes nothing over that somebody else wrote', async () => {
+    const engine = await world.engine(texts())
+    const call = callFor({ policies: ['first'] })
+    const once = podWith([signed.pinned])
+    const object = patched(once, await engine.mutate(requestFor(once), call))
+    const { annotations } = object.metadata as { annotations: Record<string, string> }
+    annotations[OUTCOMES_ANNOTATION] = '{"second":{"name":"second","status":"pass"}}'
+    const again = patched(object, await engine.mutate(requestFor(object), call))
+    expect(Object.keys(recordOf(again))).toEqual(['first'])
+  })
+})
