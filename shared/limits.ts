@@ -276,7 +276,7 @@ export const REGISTRY_CALL_TIMEOUT_MS = 5000
 export const SILENT_AFTER_MS = 1000
 /** For how long nobody waits for a silent host again, milliseconds: the webhooks of one request follow each other faster than that. */
 export const SILENCE_MS = 5000
-/** Silent hosts that are remembered, and how many of them one seal names. */
+/** Silent hosts that one seal names: more registries than the images of any object are from. */
 export const MAX_SILENT_HOSTS = 20
 /** One KMS request without an answer, milliseconds. */
 export const KMS_CALL_TIMEOUT_MS = 1500

@@ -13,7 +13,7 @@ import type {
   Verifier,
 } from '../signature/types.ts'
 import type { Asked, CallLedger, Question, Settled } from './calls.ts'
-import type { InquiryOptions, Live, Silence } from './inquiry.ts'
+import type { InquiryOptions, Live } from './inquiry.ts'
 import { readPayload } from './payload.ts'
 import type { TaggedImage } from './rare-calls.ts'
 
@@ -23,7 +23,8 @@ import type { TaggedImage } from './rare-calls.ts'
  */
 export class Answers {
   readonly #options: InquiryOptions
-  readonly #silence: Silence | undefined
+  /** What the seal says, which is opened after the namespace was looked up. */
+  readonly #silent: () => readonly string[]
   #session: RegistrySession | undefined
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
@@ -33,14 +34,14 @@ export class Answers {
   #isInDoubt = false
   #context: ContextSession | undefined
 
-  constructor(options: InquiryOptions, silence: Silence | undefined) {
+  constructor(options: InquiryOptions, silent: () => readonly string[]) {
     this.#options = options
-    this.#silence = silence
+    this.#silent = silent
   }
 
   /** Hosts of registries that did not answer this request. */
   get silent(): readonly string[] {
-    return this.#session?.silent ?? []
+    return [...(this.#session?.context.silence?.hosts ?? this.#silent())]
   }
 
   /** Outside calls of this request so far, for its record. */
@@ -243,10 +244,8 @@ export class Answers {
 
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
-    if (this.#session === undefined) {
-      if (this.#silence) registry.noteSilence(this.#silence.hosts, this.#silence.since)
-      this.#session = registry.session(this.#options.signal)
-    }
+    const { signal, cluster } = this.#options
+    this.#session ??= registry.session(signal, { cluster, silent: this.#silent() })
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 

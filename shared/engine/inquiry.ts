@@ -1,5 +1,6 @@
 import type { Cache } from '../cache.ts'
 import type { ContextPorts } from '../cluster/types.ts'
+import { SILENCE_MS } from '../limits.ts'
 import type { NamespaceState } from '../policy/subject.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { RegistryClient, ResolvedImage } from '../registry/types.ts'
@@ -12,12 +13,6 @@ import type { HandOver } from './hand-over.ts'
 export interface Live {
   registry: RegistryClient
   verifier: Verifier
-}
-
-/** Hosts that did not answer, and when that was found out, epoch milliseconds. */
-export interface Silence {
-  hosts: readonly string[]
-  since: number
 }
 
 /** What an inquiry of one request needs. */
@@ -36,7 +31,7 @@ export interface InquiryOptions {
 export class Inquiry {
   readonly #options: InquiryOptions
   #answers: Answers | undefined
-  #silence: Silence | undefined
+  #silent: readonly string[] = []
 
   constructor(options: InquiryOptions) {
     this.#options = options
@@ -49,12 +44,12 @@ export class Inquiry {
 
   /** Hosts of registries that did not answer this request. */
   get silent(): readonly string[] {
-    return this.#answers?.silent ?? []
+    return this.#answers?.silent ?? this.#silent
   }
 
   /** What another phase or webhook of the same request has just found out: nobody waits for these hosts again. */
   noteSilence({ seal }: HandOver): void {
-    if (seal?.silent) this.#silence = { hosts: seal.silent, since: seal.issuedAt }
+    if (seal?.silent && this.#options.now() < seal.issuedAt + SILENCE_MS) this.#silent = seal.silent
   }
 
   /** True once anything that this request asked could not be told. */
@@ -84,7 +79,7 @@ export class Inquiry {
 
   async #load(): Promise<Answers> {
     const { Answers } = await import('./answers.ts')
-    this.#answers ??= new Answers(this.#options, this.#silence)
+    this.#answers ??= new Answers(this.#options, () => this.#silent)
     return this.#answers
   }
 }

@@ -5,7 +5,7 @@ import { type AddressOptions, createAddressPolicy } from './address.ts'
 import { createAuth } from './auth.ts'
 import { createGuardedFetch } from './fetch.ts'
 import { createSession } from './session.ts'
-import { SilentHosts } from './silence.ts'
+import { rememberSilence } from './silence.ts'
 import type { CredentialNames, RegistryClient } from './types.ts'
 
 /** What the registry client is made of. `plainHttpHosts` and `allowedHosts` are exact `host[:port]` of operators. */
@@ -28,29 +28,27 @@ export interface RegistryClientOptions extends AddressOptions {
 export function createRegistryClient(options: RegistryClientOptions): RegistryClient {
   const { now, credentials, credentialsFor = unnamed } = options
   const addresses = createAddressPolicy(options)
-  const silence = new SilentHosts()
   const fetch = createGuardedFetch({
     fetch: options.fetch,
     now,
     random: options.random ?? Math.random,
     addresses,
     callTimeoutMs: options.callTimeoutMs ?? REGISTRY_CALL_TIMEOUT_MS,
-    silence,
+    heedsSilence: true,
   })
   const tokenHosts = options.tokenHosts ?? {}
   const authWith = createAuth({ fetch, addresses, now, tokenHosts })
+  const silenceFor = rememberSilence(now)
   return {
-    session: (signal) =>
+    session: (signal, asker) =>
       createSession({
         fetch,
         addresses,
         authFor: (context, names) =>
           authWith(context, names === undefined ? credentials : credentialsFor(names)),
         signal,
+        silence: asker && silenceFor(asker),
       }),
-    noteSilence: (hosts, since) => {
-      for (const host of hosts) silence.note(host, since)
-    },
   }
 }
 

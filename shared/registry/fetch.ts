@@ -1,16 +1,10 @@
 import { type Bytes, fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import {
-  MAX_ERROR_BYTES,
-  MAX_REDIRECTS,
-  MAX_TRIES,
-  REGISTRY_RETRY_DELAY_MS,
-  SILENT_AFTER_MS,
-} from '../limits.ts'
+import { MAX_ERROR_BYTES, MAX_REDIRECTS, MAX_TRIES, REGISTRY_RETRY_DELAY_MS } from '../limits.ts'
 import type { FetchPort } from '../ports.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readBody, readStart } from './body.ts'
-import type { SilentHosts } from './silence.ts'
+import type { Silence } from './silence.ts'
 import { wait, withTimeout } from './timeout.ts'
 
 /** What one review brings to every call: its end, its share of connections, its count. */
@@ -22,8 +16,8 @@ export interface CallContext {
   onRequest(): void
   /** Told of every part of a body that arrives; throws when the review has had its share. */
   onBytes(count: number): void
-  /** Told of a host that does not answer. */
-  onSilence?(host: string): void
+  /** Without it every host is waited for. */
+  silence?: Silence
 }
 
 export interface GuardedRequest {
@@ -68,8 +62,8 @@ export interface GuardedFetchOptions {
   tries?: number
   /** For a whole call: its redirects, its body, its second try and the wait before that. */
   callTimeoutMs: number
-  /** Hosts that nobody waits for again for a while. */
-  silence?: SilentHosts
+  /** Only for hosts whose silence never lets anything in: that of a revocation service does, under `softfail`. */
+  heedsSilence?: true
 }
 
 /** A response, or why there was none that counts; `waitMs` is what the server asked for. */
@@ -84,44 +78,13 @@ export function createGuardedFetch(options: GuardedFetchOptions): GuardedFetch {
   return (request, context) =>
     context.limit(() => {
       const what = nameOf(request)
-      return unlessSilent(request.url.host, context, options, what, (heard) =>
+      const run = () =>
         withTimeout(context.signal, options.callTimeoutMs, what, (signal) =>
-          attemptAll(request, { ...context, signal }, heard, what),
-        ),
-      )
+          attemptAll(request, { ...context, signal }, options, what),
+        )
+      const silence = options.heedsSilence ? context.silence : undefined
+      return silence?.guard(request.url.host, what, run) ?? run()
     })
-}
-
-/** Runs the call unless its host has just kept somebody waiting, and notes when it does. */
-async function unlessSilent<T>(
-  host: string,
-  context: CallContext,
-  options: GuardedFetchOptions,
-  what: string,
-  run: (options: GuardedFetchOptions) => Promise<T>,
-): Promise<T> {
-  const { silence, now } = options
-  if (silence === undefined) return run(options)
-  if (silence.has(host, now())) {
-    context.onSilence?.(host)
-    throw lost(`${what}: no answer a moment ago`)
-  }
-  const since = now()
-  let isHeard = false
-  const fetch: FetchPort = async (...call) => {
-    const response = await options.fetch(...call)
-    isHeard = true
-    return response
-  }
-  try {
-    return await run({ ...options, fetch })
-  } catch (thrown) {
-    if (!isHeard && now() - since >= SILENT_AFTER_MS) {
-      silence.note(host, now())
-      context.onSilence?.(host)
-    }
-    throw thrown
-  }
 }
 
 /** The error code of a registry's error body, such as ` MANIFEST_UNKNOWN`, or nothing. Its prose could hold anything, so it is not passed on. */
@@ -195,6 +158,7 @@ async function followRedirects(
     options.addresses.check(url)
     context.onRequest()
     const response = await options.fetch(url.href, initOf(request, authorization, context.signal))
+    context.silence?.heard(url.host)
     const location = redirectOf(response)
     if (location === undefined) {
       return { url, ...(await readResponse(response, request, context, what)) }

@@ -9,6 +9,7 @@ import type { SessionAuth } from './auth.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedResponse } from './fetch.ts'
 import { ACCEPT_MANIFESTS, descriptorsOf, OCI_INDEX, readManifest } from './manifest.ts'
 import { distinct, listReferrers } from './referrers.ts'
+import type { Silence } from './silence.ts'
 import type {
   CredentialNames,
   Descriptor,
@@ -25,11 +26,12 @@ export interface SessionOptions {
   /** Undefined for the registries' own logins. */
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
   signal: AbortSignal
+  silence: Silence | undefined
 }
 
 /** A session whose calls end with the signal. Everything but its tokens is forgotten with it. */
 export function createSession(options: SessionOptions): RegistrySession {
-  return new OneSession(options, new Budget(options.signal), undefined)
+  return new OneSession(options, new Budget(options), undefined)
 }
 
 /** Where the registry API of an image is. Docker Hub's is at another host than its name. */
@@ -42,11 +44,10 @@ class Budget {
   readonly context: CallContext
   /** Sessions with logins of their own, by the names of those. */
   readonly sessions = new Map<string, RegistrySession>()
-  readonly silent = new Set<string>()
   calls = 0
   #bytes = 0
 
-  constructor(signal: AbortSignal) {
+  constructor({ signal, silence }: SessionOptions) {
     const limit = pLimit(MAX_CONCURRENT_CALLS)
     this.context = {
       signal,
@@ -56,7 +57,7 @@ class Budget {
         this.calls++
       },
       onBytes: (count) => this.#spend(count),
-      onSilence: (host) => this.silent.add(host),
+      ...(silence && { silence }),
     }
   }
 
@@ -85,10 +86,6 @@ class OneSession implements RegistrySession {
 
   get calls(): number {
     return this.#budget.calls
-  }
-
-  get silent(): readonly string[] {
-    return [...this.#budget.silent]
   }
 
   get context(): CallContext {

@@ -2,6 +2,7 @@ import type { Bytes } from '../bytes.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
 import type { CallContext } from './fetch.ts'
+import type { Asker } from './silence.ts'
 
 /** OCI content descriptor. */
 export interface Descriptor {
@@ -75,13 +76,9 @@ export interface RegistrySession {
   readonly context: CallContext
   /** HTTP requests of the request made so far, whatever their logins. */
   readonly calls: number
-  /** Hosts that did not answer this request. */
-  readonly silent: readonly string[]
 }
 
-/** One per isolate; keeps tokens between requests, and for seconds which hosts do not answer. Nothing else. */
+/** One per isolate; keeps tokens between requests, and for seconds which hosts do not answer. */
 export interface RegistryClient {
-  session(signal: AbortSignal): RegistrySession
-  /** What another function has just found out: these hosts did not answer it at that time, epoch milliseconds. */
-  noteSilence(hosts: readonly string[], since: number): void
+  session(signal: AbortSignal, asker?: Asker): RegistrySession
 }

@@ -68,7 +68,7 @@ function knowing(answerFor: (image: string, attestor: string) => Answer): Partia
     },
   }
   const live: Live = {
-    registry: { session: () => session, noteSilence: () => undefined },
+    registry: { session: () => session },
     verifier: {
       kmsCalls: 0,
       recall: () => undefined,
