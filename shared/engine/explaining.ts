@@ -1,6 +1,14 @@
+import { isKept } from '../admission/owner.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
+import { toAdmissionError } from '../errors.ts'
+import { annotationOf, OUTCOMES_ANNOTATION } from '../outcome/annotation.ts'
 import type { Finding } from './evaluation.ts'
 import type { HandOver } from './hand-over.ts'
+import type { Inquiry } from './inquiry.ts'
+import type { EngineOptions } from './isolate.ts'
+import { outage } from './outage.ts'
 import type { PinningFailure } from './pinning.ts'
+import type { EngineCall } from './types.ts'
 
 /** The findings of the mutate phase: where a policy has no digest to go by, the reason is why there is none. */
 export function withPinningFailures(
@@ -14,18 +22,54 @@ export function withPinningFailures(
   })
 }
 
-/**
- * The findings of the validate phase in the words of the mutate phase, where that one knows more: why an image has no digest, or what it found of
- * a policy that only its seal may speak for. What was found is against the request either way.
- */
-export function inWordsOf({ told }: HandOver, findings: readonly Finding[]): Finding[] {
+/** An outage in the words of whoever met it first: a second round then changes nothing, and the API server shows one warning for all calls. */
+export function inFirstWords({ seal, told }: HandOver, findings: readonly Finding[]): Finding[] {
   return findings.map((finding) => {
     const record = told.get(finding.prepared.policy.name)
-    if (record === undefined || !isForWantOfMutate(finding)) return finding
-    const { status, message } = record
-    if ((status !== 'fail' && status !== 'error') || message === '') return finding
-    return { ...finding, status, message, reasons: [] }
+    if (finding.status !== 'error' || record?.status !== 'error') return finding
+    const isSame = seal?.silent?.some(
+      (host) => finding.message.includes(host) && record.message.includes(host),
+    )
+    return isSame ? { ...finding, message: record.message, reasons: [] } : finding
   })
+}
+
+/** What the validate phase knows beside its findings. */
+export interface Circumstances {
+  request: AdmissionRequest
+  call: EngineCall
+  options: EngineOptions
+  handOver: HandOver
+  inquiry: Inquiry
+}
+
+/**
+ * The findings of the validate phase with the cause in place of its effect: "has no digest" and "not evaluated" send people to their manifests when a
+ * registry or the key service is down. Only words change: what was against the request stays so.
+ */
+export async function explain(
+  findings: readonly Finding[],
+  known: Circumstances,
+): Promise<Finding[]> {
+  const { handOver } = known
+  const unsealed = findings.some(({ isMissing }) => isMissing)
+    ? await whyUnsealed(known)
+    : undefined
+  return Promise.all(
+    inFirstWords(handOver, findings).map((finding): Finding | Promise<Finding> => {
+      if (!isForWantOfMutate(finding)) return finding
+      const { status, message } = handOver.told.get(finding.prepared.policy.name) ?? {}
+      if ((status === 'fail' || status === 'error') && message)
+        return { ...finding, status, message, reasons: [] }
+      if (finding.isUnpinned) return whyUnpinned(finding, known)
+      if (unsealed === undefined) return finding
+      return {
+        ...finding,
+        status: 'error',
+        message: `the key service is ${unsealed}: ${finding.message}`,
+      }
+    }),
+  )
 }
 
 function isForWantOfMutate({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
@@ -33,4 +77,52 @@ function isForWantOfMutate({ status, isUnpinned, isMissing, learned = [] }: Find
   return (
     Boolean(isUnpinned || isMissing) || learned.some((each) => each.settled.status === 'uncovered')
   )
+}
+
+/** `unavailable: …` where there is no key to open a seal with, or to make one. */
+async function whyUnsealed({
+  handOver: { use },
+  options,
+  call,
+}: Circumstances): Promise<string | undefined> {
+  if (use !== 'absent') return use.startsWith('unavailable') ? use : undefined
+  try {
+    await options.keyRing?.current(options.now(), call.signal)
+    return undefined
+  } catch (thrown) {
+    const { code, message } = toAdmissionError(thrown, 'sealing outcomes')
+    return code === 'INTERNAL' ? undefined : `unavailable: ${message}`
+  }
+}
+
+/** Where the mutate phase could not hand its reason over, as with `kubectl debug` or without a sealing key, the registry is asked once more. */
+async function whyUnpinned(
+  finding: Finding,
+  { request, handOver, inquiry }: Circumstances,
+): Promise<Finding> {
+  const {
+    image,
+    message,
+    prepared: { policy },
+  } = finding
+  if (image === undefined || !policy.mutateDigest) return finding
+  if (isKept(request)) {
+    return {
+      ...finding,
+      message: `${message}: what a controller owns is not pinned, its owner has to name the digest`,
+    }
+  }
+  const isUnsealed =
+    /^(absent|unavailable)/.test(handOver.use) &&
+    annotationOf(request.object, OUTCOMES_ANNOTATION) !== undefined
+  if (!isUnsealed && !request.subResource) return finding
+  try {
+    await inquiry.resolve(image, policy)
+    return finding
+  } catch (thrown) {
+    const error = toAdmissionError(thrown, 'resolving')
+    if (error.code === 'INTERNAL') return finding
+    const text = `failed to update digest: failed to resolve digest for image ${image}: ${error.message}`
+    return { ...finding, status: 'error', message: `${outage(error, image)}${text}` }
+  }
 }

@@ -71,6 +71,12 @@ async function toldIn(
   return isOurs ? readOutcomes(text) : NOTHING_TOLD
 }
 
+/** A seal that the old object has too is of an earlier request: its facts hold for their images, its words were about another object. */
+export function ofThisRequest(handOver: HandOver, { oldObject }: AdmissionRequest): HandOver {
+  const isOld = handOver.seal?.text === annotationOf(oldObject, SEAL_ANNOTATION)
+  return isOld ? { ...handOver, told: NOTHING_TOLD } : handOver
+}
+
 /**
  * The hand-over as the mutate phase may use it: a seal near its end would leave the validate phase without one, so then
  * everything is found out again.

@@ -17,8 +17,8 @@ import { applyPolicies } from './application.ts'
 import { appliedPolicies } from './applied.ts'
 import { CallLedger } from './calls.ts'
 import { evaluateAll } from './evaluation.ts'
-import { withPinningFailures } from './explaining.ts'
-import { lastingHandOver, openHandOver } from './hand-over.ts'
+import { inFirstWords, withPinningFailures } from './explaining.ts'
+import { lastingHandOver, ofThisRequest, openHandOver } from './hand-over.ts'
 import type { Isolate } from './isolate.ts'
 import { keepDigests, pinImages } from './pinning.ts'
 import { publicFault, toRecord, toResults, unpinnedWarnings, warningsOf } from './reporting.ts'
@@ -55,10 +55,10 @@ async function mutate(
   const selected = await isolate.select(request, call)
   if (!bringsImages(selected, original)) return unchanged(request, kept)
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
+  const opened = ofThisRequest(await openHandOver(request, call, options), request)
+  inquiry.noteSilence(opened)
   const pinning = await pinImages(applied.policies, original, inquiry)
   const pinned = withPatches(request, pinning.patches)
-  const opened = await openHandOver(pinned, call, options)
-  inquiry.noteSilence(opened)
   const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)
   const ledger = new CallLedger(handOver.facts, { isSealed: () => false })
   // With nothing to pin it is the same object, and its images are known already.
@@ -66,7 +66,7 @@ async function mutate(
   const { exemptions } = applied
   const evaluated = await evaluateAll(applied.policies, subject, { ledger, inquiry, exemptions })
   const found = requireEvidence([...applied.findings, ...evaluated], subject, ledger)
-  const findings = withPinningFailures(found, pinning.failures)
+  const findings = inFirstWords(opened, withPinningFailures(found, pinning.failures))
   const { silent } = inquiry
   const sealed = await sealFindings(findings, pinned, call, {
     ...options,
@@ -78,7 +78,9 @@ async function mutate(
     patch: [...kept, ...pinning.patches, ...annotationsOn(pinned, sealed.annotations)],
     warnings: [
       ...unpinnedWarnings(pinning.failures, findings),
-      ...decide(toResults(findings)).warnings,
+      // What denies is said by the validate phase, which may warn of it as well.
+      ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
+        .warnings,
       // The validate phase will know no reasons of its own.
       ...(options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
     ],

@@ -55,7 +55,12 @@ export async function sealFindings(
   for (const finding of told) records.set(finding.prepared.policy.name, record(finding))
   const outcomes = formatOutcomes(records)
   const evaluated = told.filter((finding) => !finding.exempt)
-  const isAlone = evaluated.length === 0 && handOver.told.size === 0 && isEmpty(others)
+  // A webhook that names its policies may have others behind it, and those keep only a record that a seal vouches for.
+  const isAlone =
+    call.policies.length === 0 &&
+    evaluated.length === 0 &&
+    handOver.told.size === 0 &&
+    isEmpty(others)
   if (isAlone || keyRing === undefined) return { annotations: { outcomes } }
   const context = sealContext(request, call.cluster)
   try {

@@ -9,7 +9,6 @@ import { type Subject, subjectOf } from '../policy/subject.ts'
 import { applyPolicies } from './application.ts'
 import { CallLedger } from './calls.ts'
 import { evaluateAll } from './evaluation.ts'
-import { inWordsOf } from './explaining.ts'
 import {
   emptyHandOver,
   isHandedOver,
@@ -63,10 +62,10 @@ async function validate(
   const ledger = new CallLedger(handOver.facts, { isSealed })
   const evaluated = await evaluateAll(covered, subject, { ledger, inquiry, exemptions })
   const found = requireEvidence([...settled, ...missing, ...evaluated], subject, ledger)
-  const findings = inWordsOf(handOver, found)
-  if (isNew || findings.every(({ status }) => status === 'pass')) {
-    return verdictOn(findings, inquiry, handOver.use)
-  }
+  if (found.every(({ status }) => status === 'pass')) return verdictOn(found, inquiry, handOver.use)
+  const { explain } = await import('./explaining.ts')
+  const findings = await explain(found, { request, call, options, handOver, inquiry })
+  if (isNew) return verdictOn(findings, inquiry, handOver.use)
   const { markStanding } = await import('./standing.ts')
   const standing = { ledger, inquiry, now: options.now, counting: call.exceptions }
   return verdictOn(await markStanding(findings, subject, standing), inquiry, handOver.use)

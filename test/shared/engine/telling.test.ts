@@ -1,10 +1,13 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { nodeHash } from '#functions/hash-node.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
+import { kmsKeyRing } from '#shared/outcome/keyring.ts'
 import {
   admit,
   callFor,
   createWorld,
+  NO_KMS,
   type PushedImage,
   patched,
   podWith,
@@ -30,7 +33,7 @@ beforeEach(() => world.reset())
 
 const STRICT = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
 
-test('ten policies that differ in name only let a signed image in', async () => {
+test('twelve policies that differ in name only let a signed image in', async () => {
   const texts = Array.from({ length: 12 }, (_, i) => policyText(world.keys, { name: `same-${i}` }))
   const engine = await world.engine(texts)
   const { validated } = await admit(engine, podWith([signed.tagged]))
@@ -57,6 +60,56 @@ describe('under the strict contract', () => {
   })
 })
 
+describe('where no seal can say why', () => {
+  const keyless = () => ({
+    keyRing: kmsKeyRing({
+      kms: NO_KMS,
+      key: { keyId: 'alias/seal', region: 'eu-central-1' },
+      hash: nodeHash,
+    }),
+  })
+
+  test('kubectl debug is told of the registry that is down', async () => {
+    world.registry.faults.add({ kind: 'down' })
+    const engine = await world.engine([policyText(world.keys)])
+    const oldObject = podWith([signed.pinned])
+    const ephemeralContainers = [{ name: 'debugger', image: signed.tagged }]
+    const object = {
+      ...oldObject,
+      spec: { ...(oldObject.spec as JsonObject), ephemeralContainers },
+    }
+    const request = requestFor(object, {
+      operation: 'UPDATE',
+      subResource: 'ephemeralcontainers',
+      oldObject,
+    })
+    expect(said(await engine.validate(request, callFor()))).toMatch(
+      /^Policy signed error: registry \S+ is unavailable: /,
+    )
+  })
+
+  test('the registry is named although the sealing key is down as well', async () => {
+    world.registry.faults.add({ kind: 'down' })
+    const engine = await world.engine([policyText(world.keys)], keyless())
+    const { validated } = await admit(engine, podWith([signed.tagged]))
+    expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable: /)
+  })
+
+  test('the strict contract names the key service that kept the seal from being made', async () => {
+    const engine = await world.engine([policyText(world.keys)], { ...STRICT, ...keyless() })
+    const { validated } = await admit(engine, podWith([signed.tagged]))
+    expect(said(validated)).toMatch(/^Policy signed error: the key service is unavailable: /)
+  })
+})
+
+test('a policy that denies and warns is heard twice', async () => {
+  const engine = await world.engine([
+    policyText(world.keys, { spec: '  validationActions: [Deny, Warn]' }),
+  ])
+  const { mutated, validated } = await admit(engine, podWith([unsigned.tagged]))
+  expect([...mutated.warnings, said(validated)].join().match(/must be signed/g)).toHaveLength(2)
+})
+
 describe('the readable record', () => {
   const texts = () => ['first', 'second'].map((name) => policyText(world.keys, { name }))
   const recordOf = (object: JsonObject) => {
@@ -77,6 +130,27 @@ describe('the readable record', () => {
     expect(recordOf(object)).toMatchObject({
       first: { status: 'error' },
       second: { status: 'error' },
+    })
+  })
+
+  test('names a policy that an exception kept the first webhook from evaluating', async () => {
+    const exception = JSON.stringify({
+      apiVersion: 'policies.kyverno.io/v1',
+      kind: 'PolicyException',
+      metadata: { name: 'for-now', namespace: 'shop' },
+      spec: { policyRefs: [{ name: 'first', kind: 'ImageValidatingPolicy' }] },
+    })
+    const engine = await world.engine([...texts(), exception])
+    let object = podWith([signed.pinned])
+    for (const name of ['first', 'second']) {
+      object = patched(
+        object,
+        await engine.mutate(requestFor(object), callFor({ policies: [name] })),
+      )
+    }
+    expect(recordOf(object)).toMatchObject({
+      first: { status: 'skip' },
+      second: { status: 'pass' },
     })
   })
 

@@ -1,0 +1,109 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { SILENCE_MS } from '#shared/limits.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { createKmsKeys } from '#shared/signature/kms.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
+import {
+  admit,
+  callFor,
+  createWorld,
+  NO_KMS,
+  type PushedImage,
+  patched,
+  podWith,
+  policyText,
+  requestFor,
+  said,
+  type World,
+} from '#test/fakes/world.ts'
+
+let world: World
+let signed: PushedImage
+/** Calls that were waited for in vain. */
+let waits: number
+/** While it is set, calls whose URL has this text take five seconds of the world's clock, and fail. */
+let stalls: string | undefined
+/** What happens while a call waits. */
+let meanwhile: (() => Promise<unknown>) | undefined
+
+beforeAll(async () => {
+  world = await createWorld()
+  signed = await world.push('shop/signed', ['release'])
+})
+afterAll(() => world.close())
+beforeEach(() => {
+  world.reset()
+  waits = 0
+  stalls = '/'
+  meanwhile = undefined
+})
+
+/** An instance of a function, with a memory of its own. */
+function instance() {
+  const now = () => world.clock.now
+  const registry = createRegistryClient({
+    fetch: async (url, init) => {
+      if (stalls === undefined || !String(url).includes(stalls)) return fetch(url, init)
+      await meanwhile?.()
+      waits++
+      world.clock.now += 5000
+      throw new TypeError('timed out')
+    },
+    now,
+    credentials: async () => undefined,
+    plainHttpHosts: [world.registry.host],
+  })
+  const verifier = createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) })
+  const texts = ['first', 'second'].map((name) => policyText(world.keys, { name }))
+  return world.engine(texts, { live: async () => ({ registry, verifier }) })
+}
+
+describe('a registry that lets a call wait and says nothing', () => {
+  test.each(['tagged', 'pinned'] as const)(
+    'is waited for once by all webhooks and rounds of a request, on whatever instances (%s)',
+    async (form) => {
+      let object = podWith([signed[form]])
+      const changes = []
+      for (const name of ['first', 'second', 'first', 'second']) {
+        const mutated = await (await instance()).mutate(
+          requestFor(object),
+          callFor({ policies: [name] }),
+        )
+        changes.push(mutated.patch.length > 0)
+        object = patched(object, mutated)
+      }
+      const validated = await (await instance()).validate(requestFor(object), callFor())
+      expect(said(validated)).toMatch(/^Policy first error: registry \S+ is unavailable: /)
+      expect({ waits, changes }).toEqual({ waits: 1, changes: [true, true, false, false] })
+    },
+  )
+
+  test('is asked again after some seconds, however many requests came in between', async () => {
+    const engine = await instance()
+    await admit(engine, podWith([signed.pinned]))
+    stalls = undefined
+    const verdicts = []
+    for (let step = 0; step < 4; step++) {
+      world.clock.now += SILENCE_MS / 4
+      verdicts.push((await admit(engine, podWith([signed.pinned]))).validated.allowed)
+    }
+    expect(verdicts).toEqual([false, false, false, true])
+  })
+
+  test('is still asked for another cluster', async () => {
+    const engine = await instance()
+    await admit(engine, podWith([signed.pinned]))
+    stalls = undefined
+    const request = requestFor(podWith([signed.pinned]))
+    expect(said(await engine.validate(request, callFor({ cluster: 'test' })))).toBe('admitted')
+  })
+
+  test('is not silent where it answered somebody else meanwhile', async () => {
+    const engine = await instance()
+    stalls = '/slow/'
+    meanwhile = () => admit(engine, podWith([signed.tagged]))
+    const slow = await admit(engine, podWith([`${world.registry.host}/slow/app:1`]))
+    const next = await admit(engine, podWith([signed.tagged]))
+    expect([slow.validated.allowed, said(next.validated)]).toEqual([false, 'admitted'])
+  })
+})
