@@ -24,7 +24,7 @@ const SINGLE_IMPORTER = ['@aws-sdk/client-kms', '@hono/node-server', 'esbuild']
 /** What answers `yaml.parse` of a policy, and whoever loads it when one asks: a bundle holds it for deployments with such a policy only. */
 const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
 
-/** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is in no function that has none which parse YAML. */
+/** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is loaded by a function only when a policy parses YAML. */
 const SHARED_PACKAGES = ['@noble/hashes', 'p-limit', 'yaml']
 
 /** Other implementations of CEL, there to be measured beside ours. */

@@ -9,28 +9,16 @@ const KB = 1000
 /** Bytes of minified code; milliseconds of import in a fresh process. */
 export interface Budget {
   eagerBytes?: number
-  ownBytes?: number
   totalBytes?: number
   loadMs?: number
 }
 
-/** Most that a bundle may weigh and take (design.md 5). */
-const BUDGETS: Readonly<Record<BundleName, Budget>> = {
+/** Most that a bundle may weigh and take. A cold start pays for what is loaded, not for what lies beside it; a Worker is uploaded whole. */
+export const BUDGETS: Readonly<Record<BundleName, Budget>> = {
   'lambda/validate': { eagerBytes: 150 * KB, loadMs: 30 },
   'lambda/mutate': { eagerBytes: 400 * KB, loadMs: 80 },
   'lambda/image-review': { eagerBytes: 400 * KB, loadMs: 80 },
-  worker: { ownBytes: 400 * KB, totalBytes: 600 * KB },
-}
-
-/** A Worker whose policies come from bundles holds what any policy may need. */
-const WORKER_FOR_ANY_POLICY: Budget = { ownBytes: 500 * KB, totalBytes: 700 * KB }
-
-/** The budget of a bundle. */
-export function budgetOf({
-  name,
-  forAnyPolicy,
-}: Pick<BundleReport, 'name' | 'forAnyPolicy'>): Budget {
-  return name === 'worker' && forAnyPolicy ? WORKER_FOR_ANY_POLICY : BUDGETS[name]
+  worker: { totalBytes: 1000 * KB },
 }
 
 /** A bundle beside its budget. */
@@ -48,7 +36,7 @@ const MAX_RUNS = 60
 
 /** The report with its load time measured (Lambda bundles only) and compared with its budget. */
 export async function measure(report: BundleReport): Promise<Measured> {
-  const { loadMs: limit } = budgetOf(report)
+  const { loadMs: limit } = BUDGETS[report.name]
   return compare(
     limit === undefined ? report : { ...report, loadMs: await coldLoadMs(report.entry, limit) },
   )
@@ -56,11 +44,10 @@ export async function measure(report: BundleReport): Promise<Measured> {
 
 /** The report compared with its budget. */
 export function compare(report: BundleReport & { loadMs?: number }): Measured {
-  const budget = budgetOf(report)
+  const budget = BUDGETS[report.name]
   const over: string[] = []
   for (const [name, what] of [
     ['eagerBytes', 'loaded at the start'],
-    ['ownBytes', 'without the KMS client'],
     ['totalBytes', 'in all'],
   ] as const) {
     const limit = budget[name]

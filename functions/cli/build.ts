@@ -8,7 +8,7 @@ import { kmsFrom } from '#functions/ports.ts'
 import { makeFolder, missingFolders, removeAll } from '#functions/write.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { policyKeys } from '#shared/policy/types.ts'
-import { budgetOf, compare, kilobytes, type Measured, measure } from './budgets.ts'
+import { BUDGETS, compare, kilobytes, type Measured, measure } from './budgets.ts'
 import { type BundleReport, bundleFunctions, noWorkerBecause } from './bundle.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-bundle.ts'
 import { onlyClusters } from './clusters.ts'
@@ -124,7 +124,7 @@ function text(io: Io, { deployment, policies, clusters, bundles, cel = [] }: Bui
   const head = `deployment ${deployment.slice(0, 12)}: ${counted(policies, 'policy', 'policies')}, ${counted(clusters, 'cluster', 'clusters')}`
   const rows = bundles.map((bundle) => row(io, bundle))
   const size = kilobytes(bundles[0]?.deploymentBytes ?? 0)
-  const legend = `start: loaded at the start; all: every chunk; KMS: its client, loaded when first needed; the deployment adds ${size}`
+  const legend = `start: loaded at the start; all: with the chunks that are loaded when first needed; the deployment adds ${size}`
   const celRows = cel.map((bundle) => celRow(io, bundle))
   return `${bold(head)}\n${rows.join('')}${dim(legend)}\n${celRows.join('')}`
 }
@@ -141,13 +141,11 @@ function overText(io: Io, over: readonly string[]): string {
 }
 
 function row(io: Io, bundle: Measured): string {
-  const { name, entry, eagerBytes, ownBytes, totalBytes, loadMs, over } = bundle
-  const budget = budgetOf(bundle)
-  const kms = totalBytes - ownBytes
+  const { name, entry, eagerBytes, totalBytes, loadMs, over } = bundle
+  const budget = BUDGETS[name]
   const sizes = [
     `start ${kilobytes(eagerBytes)}${limit(budget.eagerBytes)}`,
-    `all ${kilobytes(ownBytes)}${limit(budget.ownBytes)}`,
-    kms > 0 ? `with KMS ${kilobytes(totalBytes)}${limit(budget.totalBytes)}` : 'no KMS client',
+    `all ${kilobytes(totalBytes)}${limit(budget.totalBytes)}`,
     ...(loadMs === undefined ? [] : [`load ${loadMs.toFixed(1)} ms of ${budget.loadMs} ms`]),
   ]
   return `  ${name.padEnd(16)} ${sizes.join(', ')}\n    ${io.colors.dim(entry)}\n${overText(io, over)}`

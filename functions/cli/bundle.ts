@@ -1,28 +1,20 @@
 import path from 'node:path'
-import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { type Deployment, formatDeployment } from '#functions/deployment.ts'
 import { demandOurs, type NewBundle, removeBundle, replaceBundles } from './bundle-folders.ts'
-import { KMS_CLIENT, reviewsImages, unneededModules } from './bundle-needs.ts'
-import { mergeStart, reachedFrom } from './merge-start.ts'
+import { type BundleSizes, sizesOf } from './bundle-sizes.ts'
+import { mergeStart } from './merge-start.ts'
 import { packageRoot } from './package.ts'
 
 /** What is built: a Lambda function for each phase and one for image reviews, and one Worker with all of it. */
 export type BundleName = 'lambda/mutate' | 'lambda/validate' | 'lambda/image-review' | 'worker'
 
-/** One bundle as it was written. Sizes are bytes of minified code, without the deployment. */
-export interface BundleReport {
+/** One bundle as it was written. */
+export interface BundleReport extends BundleSizes {
   name: BundleName
   /** The module to start with. */
   entry: string
-  /** The deployment in it, bytes. */
-  deploymentBytes: number
-  /** What is loaded at the start. */
-  eagerBytes: number
-  /** Everything but the KMS client. */
-  ownBytes: number
-  /** Everything. */
-  totalBytes: number
-  /** It holds what any policy may need: its policies come from bundles. */
+  /** Its policies come from signed policy bundles. */
   forAnyPolicy?: true
 }
 
@@ -47,19 +39,6 @@ const ENTRIES: Readonly<Record<BundleName, string>> = {
   'lambda/image-review': 'lambda-image-review.ts',
   worker: 'worker.ts',
 }
-/** What of Hono no function uses, as Hono imports it: forms, apps inside apps, HTML. */
-const UNUSED_OF_HONO: ReadonlyMap<string, readonly string[]> = new Map([
-  ['./utils/body.js', ['parseBody']],
-  ['./utils/mount.js', ['createMountedRequest']],
-  ['./utils/html.js', ['HtmlEscapedCallbackPhase', 'resolveCallback']],
-])
-const HONO = /[\\/]node_modules[\\/]hono[\\/]/
-/** What esbuild calls the virtual module. */
-const DEPLOYMENT_MODULE = 'countersign:deployment'
-/** Where stubs stand for modules that a deployment never asks for. */
-const UNNEEDED = 'countersign-unneeded'
-/** Where stubs stand for what nobody uses. */
-const UNUSED = 'countersign-unused'
 
 const ROOT = packageRoot()
 
@@ -77,9 +56,10 @@ export function noWorkerBecause({ config }: Deployment): string | undefined {
  */
 export async function bundleFunctions(options: BundleOptions): Promise<BundleReport[]> {
   const { deployment, outDir, names = BUNDLE_NAMES } = options
+  const reviewsImages = deployment.config.clusters.some((each) => each.imageReview !== undefined)
   const unmade: BundleName[] = [
     ...(noWorkerBecause(deployment) === undefined ? [] : (['worker'] as const)),
-    ...(reviewsImages(deployment.config) ? [] : (['lambda/image-review'] as const)),
+    ...(reviewsImages ? [] : (['lambda/image-review'] as const)),
   ]
   const wanted = names.filter((name) => !unmade.includes(name))
   for (const name of wanted) await demandOurs(path.resolve(outDir, name))
@@ -111,20 +91,21 @@ async function bundle(
     metafile: true,
     write: false,
     logLevel: 'silent',
-    plugins: [embed(deployment, name)],
+    plugins: [embed(deployment)],
   })
   // Every export of a Worker's module would be taken for a handler.
-  const files =
-    name === 'worker'
-      ? outputFiles
-      : await mergeStart(outputFiles, metafile, { banner: BANNER, build })
+  const isMerged = name !== 'worker'
+  const outputs = isMerged
+    ? await mergeStart(outputFiles, metafile, { banner: BANNER, build })
+    : outputFiles
+  const files = outputs.map(({ path: file, contents }) => ({ name: path.basename(file), contents }))
   return {
     folder: outdir,
-    files: files.map(({ path: file, contents }) => ({ name: path.basename(file), contents })),
+    files,
     report: {
       name,
       entry: path.join(outdir, 'index.mjs'),
-      ...measure(metafile),
+      ...sizesOf(files, metafile, isMerged),
       ...(deployment.config.policyBundle !== undefined && { forAnyPolicy: true as const }),
     },
   }
@@ -149,9 +130,8 @@ const WORKER: Target = {
   external: ['node:*', 'cloudflare:*'],
 }
 
-/** Puts the deployment in, and leaves out what nothing in it can ever ask for: the KMS client, Notary Project envelopes, Sigstore. */
-function embed(deployment: Deployment, name: BundleName): Plugin {
-  const unneeded = unneededModules(deployment, name === 'worker')
+/** Puts the deployment in. Nothing else of a bundle depends on it, so the code that is tested is the code of every deployment. */
+function embed(deployment: Deployment): Plugin {
   return {
     name: 'countersign',
     setup({ onResolve, onLoad }) {
@@ -163,42 +143,6 @@ function embed(deployment: Deployment, name: BundleName): Plugin {
         contents: `export const text = ${JSON.stringify(formatDeployment(deployment))}`,
         loader: 'js',
       }))
-      onResolve({ filter: /./ }, ({ path: specifier, importer }) => {
-        const lacking = unneeded.get(specifier)
-        if (lacking !== undefined) return { path: lacking, namespace: UNNEEDED }
-        const isUnused = UNUSED_OF_HONO.has(specifier) && HONO.test(importer)
-        return isUnused ? { path: specifier, namespace: UNUSED } : undefined
-      })
-      onLoad({ filter: /./, namespace: UNUSED }, ({ path: specifier }) => {
-        const names = (UNUSED_OF_HONO.get(specifier) ?? []).map((name) => `unused as ${name}`)
-        const throwing = "function unused() { throw new Error('functions do not use this') }"
-        return { contents: `${throwing}\nexport { ${names} }`, loader: 'js' }
-      })
-      onLoad({ filter: /./, namespace: UNNEEDED }, ({ path: lacking }) => ({
-        contents: `throw new Error('this bundle was built for a deployment without ${lacking}')`,
-        loader: 'js',
-      }))
     },
-  }
-}
-
-function measure({ outputs }: Metafile): Omit<BundleReport, 'name' | 'entry'> {
-  const start = Object.keys(outputs).find((file) => path.basename(file) === 'index.mjs') ?? ''
-  const isKms = (file: string) => outputs[file]?.entryPoint?.includes(KMS_CLIENT) ?? false
-  const bytesOf = (follow: (kind: string, file: string) => boolean) =>
-    [...reachedFrom(start, outputs, follow)].reduce(
-      (sum, file) => sum + (outputs[file]?.bytes ?? 0),
-      0,
-    )
-  // It is in what is loaded at the start, and so in all three.
-  const deploymentBytes = Object.values(outputs).reduce(
-    (sum, { inputs }) => sum + (inputs[DEPLOYMENT_MODULE]?.bytesInOutput ?? 0),
-    0,
-  )
-  return {
-    deploymentBytes,
-    eagerBytes: bytesOf((kind) => kind !== 'dynamic-import') - deploymentBytes,
-    ownBytes: bytesOf((_, file) => !isKms(file)) - deploymentBytes,
-    totalBytes: bytesOf(() => true) - deploymentBytes,
   }
 }

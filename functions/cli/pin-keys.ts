@@ -4,10 +4,10 @@ import type { Deployment } from '#functions/deployment.ts'
 import { type PinnedKey, pinnedKms, placeOf } from '#functions/kms-pinned.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { AdmissionError, type ErrorCode, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { type CompiledPolicy, draftOf } from '#shared/policy/types.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/kms.ts'
 import { resolveKmsKey } from '#shared/signature/kms-reference.ts'
-import { keyReferences } from './bundle-needs.ts'
 
 /** Time that all keys together may take, milliseconds: somebody waits for the build. */
 const PINNING_MS = 60_000
@@ -28,7 +28,7 @@ export async function pinKeys(
   }
   const ofBundles = config.policyBundle?.key
   const references = new Set([
-    ...keyReferences({ config, policies }).filter(isAws),
+    ...policies.flatMap(keyReferences).filter(isAws),
     ...(ofBundles !== undefined && 'kms' in ofBundles ? [ofBundles.kms] : []),
   ])
   const signal = AbortSignal.timeout(PINNING_MS)
@@ -52,6 +52,12 @@ export async function pinKeys(
   }
   const pins = { fetchedAt: new Date(now()).toISOString(), keys: [...keys.values()] }
   return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies)
+}
+
+function keyReferences({ attestors }: CompiledPolicy): string[] {
+  return attestors
+    .map(draftOf)
+    .flatMap((draft) => (draft.kind === 'cosign-key' && 'kms' in draft.key ? [draft.key.kms] : []))
 }
 
 async function pinned(key: KmsKey, kms: KmsPort, signal: AbortSignal): Promise<PinnedKey> {

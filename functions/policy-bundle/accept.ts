@@ -2,10 +2,8 @@ import type { Config } from '#functions/config.ts'
 import { createDeployment } from '#functions/create-deployment.ts'
 import type { Deployment } from '#functions/deployment.ts'
 import { sha256, toHex } from '#shared/bytes.ts'
-import { RARE_PARTS } from '#shared/cluster/session.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { POLICY_BUNDLE_SKEW_MS } from '#shared/limits.ts'
-import { contextNeeds } from '#shared/policy/outside.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, draftOf, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/kms-reference.ts'
@@ -161,8 +159,6 @@ function letOthersRun(): Promise<void> {
 async function checkRuns(policy: CompiledPolicy): Promise<void> {
   try {
     preparePolicy(policy, await loadRuntime(policy))
-    const needs = contextNeeds(policy)
-    for (const [need, load] of Object.entries(RARE_PARTS)) if (needs.has(need)) await load()
   } catch (thrown) {
     const reason = thrown instanceof Error ? thrown.message : String(thrown)
     throw refused(`policy ${policyKey(policy)} (${policy.source}) cannot run here: ${reason}`)

@@ -33,7 +33,7 @@ export interface ContextOptions {
 }
 
 /** What few policies need, by the need of an expression: loaded when it is asked for. */
-export const RARE_PARTS = {
+const RARE_PARTS = {
   random: () => import('./random.ts'),
   yaml: () => import('./yaml.ts'),
   gzip: () => import('./gzip.ts'),

@@ -26,25 +26,6 @@ export function outsideNeeds(policy: CompiledPolicy): OutsideNeed[] {
   ]
 }
 
-/** What answers a policy that asks for more than images: ports by name, and `namespaceObject` for whatever reads the namespace. */
-export function contextNeeds(policy: CompiledPolicy): ReadonlySet<string> {
-  const needs = expressionsIn(policy).flatMap(({ expression }) => expression.needs)
-  return new Set([
-    ...(selectsByLabels(policy) ? [NAMESPACE_NEED] : []),
-    ...needs.filter((need) => CONTEXT.has(need)),
-  ])
-}
-
-const CONTEXT: ReadonlySet<string> = new Set([
-  NAMESPACE_NEED,
-  'resource',
-  'http',
-  'yaml',
-  'gzip',
-  'random',
-  'time',
-])
-
 function selectsByLabels({ matchConstraints: { namespaceSelector } }: CompiledPolicy): boolean {
   return namespaceSelector !== undefined && asksLabels(namespaceSelector)
 }

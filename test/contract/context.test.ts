@@ -1,10 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { bundleFunctions, noWorkerBecause } from '#functions/cli/bundle.ts'
+import { noWorkerBecause } from '#functions/cli/bundle.ts'
 import { trustingFetch } from '#functions/cluster/https.ts'
 import { compose } from '#functions/compose.ts'
 import { createDeployment } from '#functions/create-deployment.ts'
@@ -196,21 +193,4 @@ describe('a cluster with an authority of its own', () => {
     })
     expect(saidIn(await response.text())).toMatch(said)
   })
-})
-
-test('a bundle holds what answers policies only where one asks', async () => {
-  const plain = await deploymentOf([policyOf('plain', 'true', '""')])
-  const asking = await deploymentOf([policyOf('asking', 'time.now() > timestamp(0)', '""')])
-  const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-context-'))
-  try {
-    const sizes: number[] = []
-    for (const deployment of [plain, asking]) {
-      const [report] = await bundleFunctions({ deployment, outDir, names: ['worker'] })
-      sizes.push(report!.ownBytes)
-    }
-    const [without = 0, withIt = 0] = sizes
-    expect(withIt - without).toBeGreaterThan(3000)
-  } finally {
-    await rm(outDir, { recursive: true })
-  }
 })

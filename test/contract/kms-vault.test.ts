@@ -1,5 +1,3 @@
-import { readdir, readFile } from 'node:fs/promises'
-import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startVault, type VaultEmulator } from '#functions/local/vault.ts'
 import { bothPhases } from './app.ts'
@@ -31,16 +29,3 @@ describe.each(Object.entries(TARGETS))('%s', (_, open) => {
     expect(asked()).toBe(after)
   })
 })
-
-test.each(['lambda/mutate', 'lambda/validate', 'worker'] as const)(
-  '%s holds the client of Vault and not that of AWS',
-  async (name) => {
-    const folder = path.dirname(world.bundles[name])
-    const texts = await Promise.all(
-      (await readdir(folder)).map((file) => readFile(path.join(folder, file), 'utf8')),
-    )
-    const text = texts.join('\n')
-    expect([text.includes('x-vault-token'), text.includes('TrentService')]).toEqual([true, false])
-    expect((await readFile(world.bundles[name], 'utf8')).includes('x-vault-token')).toBe(false)
-  },
-)

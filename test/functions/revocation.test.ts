@@ -1,14 +1,5 @@
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { bundleFunctions } from '#functions/cli/bundle.ts'
 import { type Config, parseConfig } from '#functions/config.ts'
-import { createDeployment } from '#functions/create-deployment.ts'
-import { loadPolicies } from '#shared/policy/load.ts'
-import type { RevocationMode } from '#shared/signature/revocation/types.ts'
-import { mintRoot, pemOf } from '#test/fakes/pki.ts'
-import { policyDocument } from '#test/shared/policy/documents.ts'
 
 const CONFIG = {
   policies: 'policies',
@@ -49,30 +40,5 @@ describe('revocation in the config', () => {
         faults: [expect.objectContaining({ path: at })],
       }),
     )
-  })
-})
-
-describe('a bundle', () => {
-  async function textOf(notaryRevocation: RevocationMode): Promise<string> {
-    const notary = { certs: { value: pemOf(mintRoot()) } }
-    const document = policyDocument({ attestors: [{ name: 'a', notary }] })
-    const files = [{ name: 'a.json', text: JSON.stringify(document) }]
-    const { policies } = await loadPolicies(files, { notaryRevocation })
-    const deployment = await createDeployment(parseConfig(CONFIG), policies)
-    const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-revocation-'))
-    const [report] = await bundleFunctions({ deployment, outDir, names: ['worker'] })
-    const folder = path.dirname(report?.entry ?? '')
-    const texts = (await readdir(folder)).map((name) => readFile(path.join(folder, name), 'utf8'))
-    const text = (await Promise.all(texts)).join('')
-    await rm(outDir, { recursive: true })
-    return text
-  }
-
-  test('holds what asks OCSP responders and CRLs only where a policy does', async () => {
-    const [without, with_] = [await textOf('skip'), await textOf('softfail')]
-    expect(with_).toContain('issuingDistributionPoint')
-    expect(without).not.toContain('issuingDistributionPoint')
-    // What it costs, minified.
-    expect(with_.length - without.length).toBeLessThan(14_000)
   })
 })
