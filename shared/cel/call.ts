@@ -37,6 +37,17 @@ export const BINARY: Readonly<Record<string, Binary>> = {
   _in_: arithmetic.contains,
 }
 
+/** True for `or` and `orValue`, which do not always evaluate their argument. */
+export function isAlternative(fn: string): fn is 'or' | 'orValue' {
+  return fn === 'or' || fn === 'orValue'
+}
+
+/** True for what the planner has steps of its own for, and no library: operators (`_+_`, `@in`) and a few functions. */
+export function isBuiltIn(fn: string): boolean {
+  const isOperator = !/^[A-Za-z]/.test(fn)
+  return isOperator || Object.hasOwn(UNARY, fn) || Object.hasOwn(BINARY, fn) || isAlternative(fn)
+}
+
 /** A call of a function of one argument: an error in it is the result, and the call is paid for all the same. */
 export function unaryStep(run: Unary, arg: Step, cost: CallCost): Step {
   const flat = cost === one

@@ -15,6 +15,7 @@ import {
   binaryStep,
   type EqualityCost,
   equalityStep,
+  isAlternative,
   joinStep,
   logicalStep,
   notStrictlyFalseStep,
@@ -376,6 +377,6 @@ function localRead(slot: number): Step {
 
 /** `a.or(b)` and `a.orValue(b)`, which the planner has steps of its own for. */
 function optionalCall(fn: string, left: Step, right: Step): Planned | undefined {
-  if (fn !== 'or' && fn !== 'orValue') return undefined
+  if (!isAlternative(fn)) return undefined
   return { kind: 'step', step: alternativeStep(fn, left, right) }
 }

@@ -1,4 +1,5 @@
 import type { Node } from '../cel/ast.ts'
+import { isBuiltIn } from '../cel/call.ts'
 import { type Costs, plainCosts } from '../cel/cost.ts'
 import type { Activation } from '../cel/frame.ts'
 import type { Library } from '../cel/implementation.ts'
@@ -106,12 +107,9 @@ async function libraryFor(expressions: readonly CheckedExpression[]): Promise<Li
   return { ...kyverno, ...kyvernoHostFunctions }
 }
 
-/**
- * True when the library has every function that a tree may call. Operators (`_+_`, `@in`) are no functions, and a call whose
- * overload is open lists all that it may be.
- */
+/** True when the library has every function that a tree may call. A call whose overload is open lists all that it may be. */
 function isWithin(library: Library, node: Node): boolean {
-  const isFunction = node.k === 'call' && /^[A-Za-z]/.test(node.fn)
+  const isFunction = node.k === 'call' && !isBuiltIn(node.fn)
   const overloads = isFunction ? (node.overloads ?? ['']) : []
   return (
     overloads.every((id) => Object.hasOwn(library, id)) &&

@@ -22,3 +22,13 @@ test.each([
   const policy = await compiledPolicy({ validations: [{ expression }] })
   expect((await loadRuntime(policy)).costs).toBe(costs)
 })
+
+test.each([
+  'images.containers.size() == 0',
+  'size(object.spec.containers) == 0',
+  "object.?kind.orValue('') == ''",
+  'object.?kind.or(object.?apiVersion).hasValue()',
+])('%s loads no library', async (expression) => {
+  const policy = await compiledPolicy({ validations: [{ expression }] })
+  expect(Object.keys(await loadRuntime(policy))).toEqual([])
+})
