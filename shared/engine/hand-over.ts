@@ -1,4 +1,4 @@
-import { isKept } from '../admission/owner.ts'
+import { isPatchable } from '../admission/patchable.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import {
   annotationOf,
@@ -87,14 +87,11 @@ export function lastingHandOver(handOver: HandOver, now: number, lifetimeMs: num
 }
 
 /**
- * True when the mutate phase can have handed something over: it changes no object on DELETE and CONNECT, none that a controller keeps, and what
- * it writes on a subresource is not stored. Under the strict contract anything else would deny all such requests, whatever is in them; they are
- * verified live.
+ * True when the mutate phase can have handed something over: not on what it never patches, and what it writes on a subresource is not stored.
+ * Under the strict contract anything else would deny all such requests, whatever is in them; they are verified live.
  */
 export function isHandedOver(request: AdmissionRequest): boolean {
-  const { operation, subResource } = request
-  const isStored = (operation === 'CREATE' || operation === 'UPDATE') && (subResource ?? '') === ''
-  return isStored && !isKept(request)
+  return isPatchable(request) && (request.subResource ?? '') === ''
 }
 
 /**

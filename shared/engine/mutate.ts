@@ -1,5 +1,5 @@
-import { isKept } from '../admission/owner.ts'
 import { applyPatch } from '../admission/patch.ts'
+import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError } from '../errors.ts'
@@ -11,7 +11,6 @@ import {
   SEAL_ANNOTATION,
 } from '../outcome/annotation.ts'
 import { decide } from '../policy/decide.ts'
-import { bringsImages } from '../policy/new-images.ts'
 import { subjectOf } from '../policy/subject.ts'
 import { applyPolicies } from './application.ts'
 import { appliedPolicies } from './applied.ts'
@@ -20,21 +19,24 @@ import { evaluateAll } from './evaluation.ts'
 import { inFirstWords, withPinningFailures } from './explaining.ts'
 import { lastingHandOver, ofThisRequest, openHandOver } from './hand-over.ts'
 import type { Isolate } from './isolate.ts'
-import { keepDigests, pinImages } from './pinning.ts'
+import { pinImages } from './pinning.ts'
 import { publicFault, toRecord, toResults, unpinnedWarnings, warningsOf } from './reporting.ts'
 import { requireEvidence } from './required.ts'
+import { isAtRest, keepDigests } from './resting.ts'
 import { sealFindings } from './sealing.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
 
 /**
  * The mutate flow: pins digests, evaluates the policies on the pinned object, writes what that proved. It always allows and never
  * throws for anything a request can cause; what it could not do, validate does or refuses. Upstream denies here already when a digest
- * cannot be resolved; here that is a warning with upstream's words, and validate denies for the missing digest.
+ * cannot be resolved; here the record says so in upstream's words, and validate denies with them.
  */
 export function createMutate(isolate: Isolate): ImagePolicyEngine['mutate'] {
   return async (request, call) => {
     try {
-      return isMutable(request) ? await mutate(request, call, isolate) : admitted()
+      return request.object !== null && isPatchable(request)
+        ? await mutate(request, call, isolate)
+        : admitted()
     } catch (thrown) {
       return unmutated(request, toAdmissionError(thrown, 'mutating'))
     }
@@ -52,8 +54,8 @@ async function mutate(
   const kept = await keepDigests(first, call, isolate, inquiry)
   const request = withPatches(sent, kept)
   const original = request === sent ? first : subjectOf(request, first)
+  if (await isAtRest(original, call, isolate)) return unchanged(request, kept)
   const selected = await isolate.select(request, call)
-  if (!bringsImages(selected, original)) return unchanged(request, kept)
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
   const opened = ofThisRequest(await openHandOver(request, call, options), request)
   inquiry.noteSilence(opened)
@@ -107,12 +109,6 @@ function unchanged(request: AdmissionRequest, kept: readonly JsonPatchOperation[
     patch: [...kept, ...annotationsOn(request, annotations)],
     record: { pinned: 0, kept: kept.length, sealed: false },
   })
-}
-
-/** DELETE has no object to change, CONNECT's is not stored, and a controller's own is left to it. */
-function isMutable(request: AdmissionRequest): boolean {
-  const { operation, object } = request
-  return object !== null && (operation === 'CREATE' || operation === 'UPDATE') && !isKept(request)
 }
 
 function withPatches(

@@ -4,13 +4,10 @@ import { isPinned, pinPatches } from '../image/pin.ts'
 import { imagesOf } from '../policy/images.ts'
 import { isNewImage } from '../policy/new-images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import { type Subject, subjectOf } from '../policy/subject.ts'
+import type { Subject } from '../policy/subject.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
-import { applyPolicies } from './application.ts'
 import type { Inquiry } from './inquiry.ts'
-import type { Isolate } from './isolate.ts'
 import { outage } from './outage.ts'
-import type { EngineCall } from './types.ts'
 
 /** Digests appended to images, and the images for which that was not possible. */
 export interface Pinning {
@@ -36,7 +33,7 @@ export async function pinImages(
 ): Promise<Pinning> {
   const { extraction } = subject
   if (extraction.status === 'error') return { patches: [], failures: [] }
-  const places = extraction.found.images
+  const places = subject.update?.images.places ?? extraction.found.images
   const present = new Set(places.map(({ image }) => image))
   /** Image → the policies that want it pinned. */
   const wanted = new Map<string, CompiledPolicy[]>()
@@ -107,34 +104,9 @@ async function digestOf(
 }
 
 /** An update leaves the images alone that were there before: another text would start their containers again. */
-function imagesToPin(prepared: PreparedPolicy, subject: Subject): readonly string[] {
+export function imagesToPin(prepared: PreparedPolicy, subject: Subject): readonly string[] {
   if (!prepared.policy.mutateDigest) return []
   const images = imagesOf(prepared, subject)
   if (images.status === 'error') return []
   return images.all.filter((image) => !isPinned(image) && isNewImage(prepared, subject, image))
-}
-
-/**
- * Patches that give images back the digest that the old object has and an update leaves out, as a manifest that names a tag does each time it is
- * applied: nothing new is to run, and to take up what the tag means by now is a change that somebody makes. That is so for the images of every
- * policy that would pin them if the object was created now.
- */
-export async function keepDigests(
-  subject: Subject,
-  call: EngineCall,
-  isolate: Isolate,
-  inquiry: Inquiry,
-): Promise<JsonPatchOperation[]> {
-  const unpinned = subject.update?.images.unpinned ?? []
-  if (unpinned.length === 0) return []
-  const created = subjectOf({ ...subject.request, operation: 'CREATE', oldObject: null }, subject)
-  const wanted = new Set<string>()
-  for (const each of [subject, created]) {
-    const selected = await isolate.select(each.request, call)
-    const { policies } = await applyPolicies(selected, each, call, isolate, inquiry)
-    for (const image of policies.flatMap((policy) => imagesToPin(policy, each))) wanted.add(image)
-  }
-  return unpinned
-    .filter(({ image }) => wanted.has(image))
-    .map(({ pointer, before }) => ({ op: 'replace', path: pointer, value: before }))
 }

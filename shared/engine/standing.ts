@@ -1,3 +1,4 @@
+import { changesVerdict } from '../policy/affected.ts'
 import { matchConditions } from '../policy/evaluate.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { matchesObject } from '../policy/selector.ts'
@@ -17,7 +18,8 @@ export interface StandingOptions {
 
 /**
  * The findings, with those marked as standing that were true of the object before an UPDATE without a new image: whoever scales it, labels it
- * or takes a finalizer off did not bring them about. An old object that cannot be judged for want of an answer excuses nothing.
+ * or takes a finalizer off did not bring them about. An old object that cannot be judged for want of an answer excuses only an
+ * update on which no answer could have had any bearing.
  */
 export async function markStanding(
   findings: readonly Finding[],
@@ -34,14 +36,18 @@ export async function markStanding(
   return findings.map((finding) => {
     const old = before.get(finding.prepared)
     const isStanding =
-      bad.includes(finding) && old !== undefined && stands(old, finding, options.inquiry)
+      bad.includes(finding) && old !== undefined && stands(old, finding, subject, options.inquiry)
     return isStanding ? { ...finding, standing: true } : finding
   })
 }
 
-function stands(old: Finding, { status, message }: Finding, { isInDoubt }: Inquiry): boolean {
-  if (old.status === 'fail') return true
-  return old.status === 'error' && status === 'error' && old.message === message && !isInDoubt
+function stands(old: Finding, found: Finding, subject: Subject, { isInDoubt }: Inquiry): boolean {
+  // A failure that names an image is one for want of evidence, which an outage may have kept back.
+  if (old.status === 'fail' && (old.image === undefined || !isInDoubt)) return true
+  if (old.status !== found.status || old.message !== found.message) return false
+  if (!isInDoubt) return true
+  // Without its namespace it is not even known whether the policy was about the old object.
+  return subject.namespace.state.status !== 'unknown' && !changesVerdict(found.prepared, subject)
 }
 
 /** What the policies find of the object as it was; nothing where they were not about it. */

@@ -45,7 +45,7 @@ async function validate(
   const inquiry = isolate.inquiryFor(call)
   const subject = subjectOf(request)
   const selected = await isolate.select(request, call)
-  const isNew = bringsImages(selected, subject)
+  const isNew = await bringsImages(selected, subject)
   const concerned = await concernedOf(selected, subject, { call, isolate, inquiry, isNew })
   const applied = await applyPolicies(concerned, subject, call, isolate, inquiry)
   const { policies, exemptions, findings: settled } = applied

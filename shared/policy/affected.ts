@@ -1,37 +1,64 @@
 import type { Node } from '../cel/ast.ts'
 import { equals } from '../cel/equality.ts'
 import { type Chain, chainsOf } from '../cel/ranges.ts'
+import type { CheckedExpression } from '../cel/types.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
-import { bringsImages } from './new-images.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import type { Subject } from './subject.ts'
 
 /** Fields from the object down; the object itself has none. */
 type Path = readonly string[]
 
-/**
- * False for an UPDATE that brings in no image and leaves everything alone that the policy reads of the object: its verdict is what it was
- * before, so that nobody has to be asked.
- */
-export function isAffected(prepared: PreparedPolicy, subject: Subject): boolean {
-  const { update, request } = subject
-  if (update === undefined || bringsImages([prepared], subject)) return true
-  const [before, after] = [update.unchanged.extraction, subject.extraction]
-  if (before.status === 'error' || after.status === 'error') return true
-  if (JSON.stringify(before.found.map) !== JSON.stringify(after.found.map)) return true
-  return pathsOf(prepared).some((path) => {
-    const [old, value] = [valueAt(request.oldObject, path), valueAt(request.object, path)]
-    return old === undefined || value === undefined ? old !== value : !equals(old, value)
-  })
+/** What a policy reads of an object. Messages and audit annotations may read more, and decide nothing. */
+interface Reads {
+  /** To know whether it is about the object. */
+  matching: readonly Path[]
+  extracting: readonly Path[]
+  /** For the verdict on an object that it is about. */
+  judging: readonly Path[]
 }
 
-/** Of a policy, so that its expressions are looked through once. */
-const known = new WeakMap<PreparedPolicy, readonly Path[]>()
+/** False for an UPDATE that leaves everything alone that the policy reads of the object: nobody has to be asked. */
+export function isAffected(prepared: PreparedPolicy, subject: Subject): boolean {
+  return changesVerdict(prepared, subject) || changes(readsOf(prepared).matching, subject)
+}
 
-function pathsOf(prepared: PreparedPolicy): readonly Path[] {
-  const paths = known.get(prepared) ?? [...selectedBy(prepared), ...readBy(prepared)]
-  known.set(prepared, paths)
-  return paths
+/** False where a policy that is about the old and the new object says the same of both, whatever registries would answer. */
+export function changesVerdict(prepared: PreparedPolicy, subject: Subject): boolean {
+  const [before, after] = [subject.update?.unchanged.extraction, subject.extraction]
+  if (before?.status !== 'ok' || after.status !== 'ok') return true
+  if (JSON.stringify(before.found.map) !== JSON.stringify(after.found.map)) return true
+  return changesExtracted(prepared, subject) || changes(readsOf(prepared).judging, subject)
+}
+
+/** False where the policy's own extractors read nothing that an UPDATE changes. */
+export function changesExtracted(prepared: PreparedPolicy, subject: Subject): boolean {
+  return changes(readsOf(prepared).extracting, subject)
+}
+
+function changes(paths: readonly Path[], { request }: Subject): boolean {
+  return paths.some(
+    (path) => !equals(valueAt(request.oldObject, path), valueAt(request.object, path)),
+  )
+}
+
+/** By policy, so that its expressions are looked through once. */
+const known = new WeakMap<PreparedPolicy, Reads>()
+
+function readsOf(prepared: PreparedPolicy): Reads {
+  const { matchConditions, images, exceptions, variables, validations, attestors } = prepared.policy
+  const reads = known.get(prepared) ?? {
+    matching: [...selectedBy(prepared), ...readBy(matchConditions)],
+    extracting: readBy(images),
+    judging: readBy([
+      ...exceptions.flatMap((each) => each.matchConditions),
+      ...variables,
+      ...validations,
+      ...attestors.flatMap((each) => (each.kind === 'unresolved' ? each.expressions : [])),
+    ]),
+  }
+  known.set(prepared, reads)
+  return reads
 }
 
 function selectedBy({ policy }: PreparedPolicy): Path[] {
@@ -40,19 +67,7 @@ function selectedBy({ policy }: PreparedPolicy): Path[] {
   return isEmpty ? [] : [['metadata', 'labels']]
 }
 
-/** What the verdict rests on. Messages and audit annotations may read more. */
-function readBy({ policy }: PreparedPolicy): Path[] {
-  const attestors = policy.attestors.flatMap((each) =>
-    each.kind === 'unresolved' ? each.expressions : [],
-  )
-  const expressions = [
-    ...policy.matchConditions,
-    ...policy.exceptions.flatMap(({ matchConditions }) => matchConditions),
-    ...policy.images,
-    ...policy.variables,
-    ...policy.validations,
-    ...attestors,
-  ]
+function readBy(expressions: readonly { expression: CheckedExpression }[]): Path[] {
   return expressions.flatMap(({ expression }) => pathsIn(expression.ast))
 }
 
@@ -78,12 +93,14 @@ function pathOf(steps: readonly { key: string | undefined }[]): Path {
   return keys.slice(0, end < 0 ? keys.length : end).filter((key) => key !== undefined)
 }
 
-function valueAt(object: JsonValue, path: Path): JsonValue | undefined {
-  let at: JsonValue | undefined = object
-  for (const key of path) {
-    if (Array.isArray(at)) at = at[Number(key)]
-    else if (isJsonObject(at)) at = getOwn(at, key)
-    else return undefined
+/** What stands at a path, in a list that is empty where nothing does. A list or a scalar on the way counts as a whole. */
+function valueAt(object: JsonValue, path: Path): JsonValue[] {
+  let at = object
+  for (const [depth, key] of path.entries()) {
+    if (!isJsonObject(at)) return [depth, at]
+    const next = getOwn(at, key)
+    if (next === undefined) return []
+    at = next
   }
-  return at
+  return [at]
 }

@@ -1,3 +1,4 @@
+import { isMirrorPod } from '../admission/patchable.ts'
 import type { Activation } from '../cel/frame.ts'
 import type { Program } from '../cel/program.ts'
 import type { Budget, Host } from '../cel/types.ts'
@@ -98,7 +99,8 @@ export function evaluate(
   const images = exemption === undefined ? matched : exemption.judge(matched, host)
   if (images.status === 'pending') return images
   if (images.status === 'error') return failure(images.message)
-  const isChecked = prepared.policy.verifyDigest && runsImages(subject)
+  const isChecked =
+    prepared.policy.verifyDigest && runsImages(subject) && !isMirrorPod(subject.request)
   const digests = isChecked ? missingDigest(prepared, subject, images.all) : undefined
   if (digests !== undefined) return digests
   const run = new Run(

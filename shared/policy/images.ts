@@ -167,7 +167,7 @@ function budgetOf(prepared: PreparedPolicy, subject: Subject): Budget {
 }
 
 /** Each owner has its own keys, so that one key always holds the result of one kind of question. */
-function remember<T>(owner: object, subject: Subject, key: string, make: () => T): T {
+export function remember<T>(owner: object, subject: Subject, key: string, make: () => T): T {
   let known = subject.memo.get(owner)
   if (known === undefined) {
     known = new Map()

@@ -73,7 +73,7 @@ function updateOf(subject: Subject): Update | undefined {
   return { images, unchanged }
 }
 
-const NO_CHANGE: ImageChange = { added: new Set(), unpinned: [] }
+const NO_CHANGE: ImageChange = { added: new Set(), places: [], unpinned: [] }
 
 /**
  * False on DELETE: the images are those of an object that goes away, so nothing asks for their digests or for evidence, or no object from

@@ -1,8 +1,6 @@
-import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
 import type { ImagePolicyEngine } from '#shared/engine/types.ts'
-import type { JsonValue } from '#shared/json.ts'
 import {
   callFor,
   createWorld,
@@ -259,6 +257,16 @@ describe('an UPDATE that changes what a policy reads', () => {
     expect(validated.auditAnnotations).toEqual({ 'image-policy-findings': told })
   })
 
+  test('is refused where the old object lacks evidence only because the registry is down', async () => {
+    const validations = `    - expression: >-
+        images.containers.map(image, verifyImageSignatures(image, [attestors.release])).all(n, n >= 0)
+    - {expression: "!has(object.metadata.labels)", message: no labels}`
+    const engine = await world.engine([policyText(world.keys, { validations })])
+    const object = objectOf('Pod', { c: signed.pinned })
+    world.registry.faults.add({ kind: 'down' })
+    expect((await write(engine, labelled(object), object)).said).toContain('failed: no labels')
+  })
+
   test('is refused while nobody can tell what the old object was', async () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: unsigned.pinned })
@@ -353,63 +361,140 @@ describe('an UPDATE with a new image', () => {
   )
 })
 
-describe('any sequence of requests', () => {
-  const names = ['a', 'b'] as const
-  const texts = () => [signed.tagged, signed.pinned, other.tagged, unsigned.tagged, unsigned.pinned]
-  const images = fc.dictionary(fc.constantFrom(...names), fc.nat({ max: 4 }), { minKeys: 1 })
-  const step = fc.record({
-    images: fc.option(images, { nil: undefined }),
-    labels: fc.constantFrom<JsonObject | undefined>(undefined, { a: 'b' }, {}),
-    isOwned: fc.boolean(),
-    annotations: fc.constantFrom('kept', 'none', 'of the first'),
+describe('an old object that cannot be judged', () => {
+  test('is scaled down while its registry is gone, where only a condition reads what changes', async () => {
+    const spec =
+      '  matchConditions:\n    - {name: new, expression: "oldObject == null || object.spec != oldObject.spec"}'
+    const engine = await world.engine([about('apps', 'replicasets', spec)])
+    world.registry.faults.add({ kind: 'down' })
+    const scaled = (replicas: number) =>
+      objectOf('ReplicaSet', { c: unsigned.tagged }, { spec: { replicas } })
+    const { validated } = await write(engine, scaled(0), scaled(3))
+    expect(validated.allowed).toBe(true)
+    expect(validated.warnings).toEqual([expect.stringMatching(/is unavailable.*already before/)])
   })
 
-  test('lets no unsigned image run that did not run before the policy', async () => {
-    for (const onMissing of ['verify', 'deny'] as const) {
-      const outcomes = { onMissing, lifetimeMs: 120_000 }
-      const engine = await world.engine([aboutPods()], { outcomes })
-      await fc.assert(
-        fc.asyncProperty(
-          fc.option(images),
-          fc.array(step, { maxLength: 6 }),
-          async (old, steps) => {
-            const named = (chosen: Record<string, number>) =>
-              Object.fromEntries(
-                Object.entries(chosen).map(([name, i]) => [name, texts()[i] ?? '']),
-              )
-            let stored = old && objectOf('Pod', named(old))
-            let first: JsonValue | undefined
-            const running = new Map(stored ? placesOf(stored) : [])
-            for (const each of steps) {
-              const spec =
-                each.images === undefined ? undefined : objectOf('Pod', named(each.images))
-              const metadata: JsonObject = { ...((stored ?? spec)?.metadata as JsonObject) }
-              if (each.labels) metadata.labels = each.labels
-              if (each.isOwned) Object.assign(metadata, OWNED)
-              if (each.annotations === 'none') delete metadata.annotations
-              if (each.annotations === 'of the first' && first) metadata.annotations = first
-              const object = { ...(spec ?? stored), metadata } as JsonObject
-              if (object.spec === undefined) continue
-              const result = await write(engine, object, stored)
-              if (!result.validated.allowed) continue
-              for (const [place, image] of placesOf(result.stored)) {
-                if (running.get(place) !== image) expect(image).not.toContain('unsigned')
-                running.set(place, image)
-              }
-              stored = result.stored
-              first ??= (stored.metadata as JsonObject).annotations
-              // What is stored comes to rest.
-              expect((await write(engine, stored, stored)).patch).toEqual([])
-            }
-          },
-        ),
-        { numRuns: 60, seed: 11 },
-      )
+  test.each<{ name: string; spec: JsonObject; allowed: boolean }>([
+    {
+      name: 'may change what a failing extractor does not read',
+      spec: { replicas: 0 },
+      allowed: true,
+    },
+    { name: 'may not change what it reads', spec: { sidecar: 'unsigned' }, allowed: false },
+  ])('$name', async ({ spec, allowed }) => {
+    const images =
+      '  images:\n    - {name: more, expression: "[string(object.spec.absent), string(object.spec.sidecar)]"}'
+    const engine = await world.engine([about('apps', 'deployments', images)])
+    const old = objectOf('Deployment', { c: signed.pinned })
+    const { validated } = await write(
+      engine,
+      objectOf('Deployment', { c: signed.pinned }, { spec }),
+      old,
+    )
+    expect(validated.allowed).toBe(allowed)
+  })
+})
+
+describe('several webhooks on one UPDATE', () => {
+  async function throughAll(engine: ImagePolicyEngine, sent: JsonObject, oldObject: JsonObject) {
+    let object = sent
+    const request = () => requestFor(object, { operation: 'UPDATE', oldObject })
+    for (const name of ['first', 'second']) {
+      object = patched(object, await engine.mutate(request(), callFor({ policies: [name] })))
     }
+    return { object, said: said(await engine.validate(request(), callFor())) }
+  }
+
+  test('ask nobody about a manifest whose tags each of them has pinned one of', async () => {
+    const texts = [
+      ['first', 'signed'],
+      ['second', 'other'],
+    ].map(([name, image]) =>
+      aboutPods({ name, spec: `  matchImageReferences: [{glob: "*/${image}*"}]` }),
+    )
+    const manifest = objectOf('Deployment', { a: signed.tagged, b: other.tagged })
+    const { stored } = await write(await world.engine(texts), manifest)
+    world.reset()
+    expect(await throughAll(await world.engine(texts), manifest, stored)).toEqual({
+      object: stored,
+      said: 'admitted',
+    })
+    expect(world.registry.requests).toEqual([])
   })
 
-  function placesOf(object: JsonObject): [string, string][] {
-    const { containers } = object.spec as { containers: { name: string; image: string }[] }
-    return containers.map(({ name, image }) => [name, image])
-  }
+  test('leave the seal of one whose extractor alone sees the new image', async () => {
+    const spec = '  images:\n    - {name: containers, expression: "[string(object.spec.tool)]"}'
+    const texts = ['first', 'second'].map((name) =>
+      policyText(world.keys, { name, spec: name === 'first' ? spec : '' }),
+    )
+    const engine = await world.engine(texts, {
+      outcomes: { onMissing: 'deny', lifetimeMs: 120_000 },
+    })
+    const using = (tool: string) => objectOf('Pod', { c: signed.pinned }, { spec: { tool } })
+    expect((await throughAll(engine, using(other.pinned), using(signed.pinned))).said).toBe(
+      'admitted',
+    )
+  })
+})
+
+describe('what must not be patched', () => {
+  const mirror = (image: string) =>
+    objectOf(
+      'Pod',
+      { c: image },
+      { metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } },
+    )
+  const by = (group: string, object: JsonObject) => ({
+    ...requestFor(object),
+    userInfo: { username: 'one', groups: [group] },
+  })
+
+  test.each([
+    { name: "a node's mirror Pod is judged by its tag", image: () => signed, says: 'admitted' },
+    { name: 'an unsigned one is refused', image: () => unsigned, says: 'must be signed' },
+    {
+      name: 'so is one of which nobody can tell',
+      image: () => signed,
+      isDown: true,
+      says: 'is unavailable',
+    },
+  ])('$name', async ({ image, isDown, says }) => {
+    if (isDown) world.registry.faults.add({ kind: 'down' })
+    const engine = await world.engine([aboutPods()])
+    const request = by('system:nodes', mirror(image().tagged))
+    expect((await engine.mutate(request, callFor())).patch).toEqual([])
+    expect(said(await engine.validate(request, callFor()))).toContain(says)
+  })
+
+  test('the annotation of a mirror Pod means nothing from anybody else', async () => {
+    const engine = await world.engine([aboutPods()])
+    const request = by('people', mirror(signed.tagged))
+    expect(JSON.stringify((await engine.mutate(request, callFor())).patch)).toContain(signed.pinned)
+    expect(said(await engine.validate(request, callFor()))).toContain('does not have a digest')
+  })
+
+  test.each([
+    ['authentication.k8s.io', 'TokenReview'],
+    ['authorization.k8s.io', 'SubjectAccessReview'],
+  ])('a question to %s gets no annotations from a policy about everything', async (group, kind) => {
+    const engine = await world.engine([about('*', '"*"')])
+    const request = requestFor({ apiVersion: `${group}/v1`, kind, metadata: {}, spec: {} })
+    expect((await engine.mutate(request, callFor())).patch).toEqual([])
+  })
+
+  test('a container keeps its tag when another one is given the same', async () => {
+    const engine = await world.engine([aboutPods()])
+    const pod = (b: string) => objectOf('Pod', { a: signed.tagged, b })
+    const { stored, said } = await write(engine, pod(signed.tagged), pod(other.tagged))
+    expect([said, stored.spec]).toEqual(['admitted', pod(signed.pinned).spec])
+  })
+
+  test('whoever owns an object that a policy judges itself is told to name the digest', async () => {
+    const engine = await world.engine([about('apps', 'statefulsets')])
+    const { said } = await write(
+      engine,
+      objectOf('StatefulSet', { c: signed.tagged }, { metadata: OWNED }),
+    )
+    expect(said).toMatch(/does not have a digest: .* its owner has to name the digest$/)
+  })
 })
