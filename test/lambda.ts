@@ -270,6 +270,8 @@ async function listen(
   const server = createServer(listener)
   // The runtime waits for its next event as long as it takes.
   server.requestTimeout = 0
+  // A frozen runtime cannot notice that an idle connection was closed, and would send its next answer into it.
+  server.keepAliveTimeout = 0
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   return server

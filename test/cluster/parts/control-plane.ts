@@ -1,0 +1,135 @@
+import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import type { DevCertificates } from '#functions/local/tls.ts'
+import { type Api, apiClient } from './api.ts'
+import { freePort } from './ports.ts'
+import type { Result, Workspace } from './workspace.ts'
+
+/** A write as the API server's audit log has it. */
+export interface AuditEvent {
+  verb: string
+  objectRef?: { namespace?: string; resource: string; name?: string }
+  annotations?: Record<string, string>
+}
+
+export interface ControlPlane {
+  api: Api
+  /** Runs kubectl with the words of `line`; what is no text goes to its standard input as JSON. */
+  kubectl(line: string, input?: string | object): Promise<Result>
+  audit(): AuditEvent[]
+}
+
+const CONTROLLERS = [
+  'cronjob',
+  'daemonset',
+  'deployment',
+  'garbage-collector',
+  'job',
+  'replicaset',
+  'replicationcontroller',
+  'serviceaccount',
+  'statefulset',
+]
+
+const AUDIT_POLICY = {
+  apiVersion: 'audit.k8s.io/v1',
+  kind: 'Policy',
+  omitStages: ['RequestReceived'],
+  rules: [{ level: 'Metadata', verbs: ['create', 'update', 'patch', 'delete'] }],
+}
+
+/** etcd, an API server with these further flags, and the controllers of workloads. No scheduler and no kubelet. */
+export async function startControlPlane(
+  workspace: Workspace,
+  tls: DevCertificates,
+  flags: readonly string[],
+): Promise<ControlPlane> {
+  const port = await freePort()
+  const server = `https://127.0.0.1:${port}`
+  const token = randomUUID()
+  const api = apiClient(server, tls.ca, token)
+  const answers = (where: string) => () => api('GET', where).then(() => true)
+  const key = workspace.write('tls.key', tls.key)
+  const cert = workspace.write('tls.pem', tls.cert)
+  await workspace.serve(
+    'kube-apiserver',
+    [
+      `--etcd-servers=${await startEtcd(workspace)}`,
+      '--bind-address=127.0.0.1',
+      '--advertise-address=127.0.0.1',
+      // Endpoints may not be loopback addresses.
+      '--endpoint-reconciler-type=none',
+      `--secure-port=${port}`,
+      `--tls-cert-file=${cert}`,
+      `--tls-private-key-file=${key}`,
+      `--service-account-issuer=${server}`,
+      `--service-account-key-file=${cert}`,
+      `--service-account-signing-key-file=${key}`,
+      `--token-auth-file=${workspace.write('users.csv', `${token},admin,admin,system:masters`)}`,
+      '--authorization-mode=RBAC',
+      // No kubelet would ever take the taint of a new node away.
+      '--disable-admission-plugins=TaintNodesByCondition',
+      `--audit-policy-file=${workspace.write('audit.yaml', AUDIT_POLICY)}`,
+      '--audit-log-path=audit.log',
+      ...flags,
+    ],
+    answers('/readyz'),
+  )
+  await workspace.serve(
+    'kube-controller-manager',
+    [
+      `--kubeconfig=${workspace.write('.kube/config', kubeconfig(server, tls.ca, token))}`,
+      `--controllers=${CONTROLLERS.map((name) => `${name}-controller`).join(',')}`,
+      '--use-service-account-credentials',
+      '--kube-api-qps=200',
+      '--leader-elect=false',
+      '--secure-port=0',
+    ],
+    answers('/api/v1/namespaces/default/serviceaccounts/default'),
+  )
+  // DaemonSets make Pods for nodes only.
+  await api('POST', '/api/v1/nodes', { metadata: { name: 'node' } })
+  return {
+    api,
+    kubectl: (line, input = '') =>
+      workspace.run('kubectl', line.split(' '), {
+        input: typeof input === 'string' ? input : JSON.stringify(input),
+      }),
+    audit: () =>
+      readFileSync(path.join(workspace.folder, 'audit.log'), 'utf8')
+        .split('\n')
+        .slice(0, -1)
+        .map((line) => JSON.parse(line)),
+  }
+}
+
+async function startEtcd(workspace: Workspace): Promise<string> {
+  const clients = `http://127.0.0.1:${await freePort()}`
+  const peers = `http://127.0.0.1:${await freePort()}`
+  await workspace.serve(
+    'etcd',
+    [
+      '--unsafe-no-fsync',
+      `--listen-client-urls=${clients}`,
+      `--advertise-client-urls=${clients}`,
+      `--listen-peer-urls=${peers}`,
+      `--initial-advertise-peer-urls=${peers}`,
+      `--initial-cluster=default=${peers}`,
+    ],
+    async () => (await fetch(`${clients}/health`)).ok,
+  )
+  return clients
+}
+
+function kubeconfig(server: string, ca: string, token: string): object {
+  const name = 'test'
+  return {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name, cluster: { server, 'certificate-authority-data': btoa(ca) } }],
+    users: [{ name, user: { token } }],
+    contexts: [{ name, context: { cluster: name, user: name } }],
+    'current-context': name,
+  }
+}

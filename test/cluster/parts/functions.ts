@@ -1,0 +1,112 @@
+import { randomBytes } from 'node:crypto'
+import { readdirSync } from 'node:fs'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { createServer } from 'node:https'
+import path from 'node:path'
+import { bodyOf, closeServer, listenLocally } from '#functions/local/loopback.ts'
+import type { DevCertificates } from '#functions/local/tls.ts'
+import { type Lambda, startLambda } from '#test/lambda.ts'
+import type { KubeObject } from './objects.ts'
+import { AWS_ENV, type Workspace } from './workspace.ts'
+
+/** One call of the API server and the function's answer. ImageReviews have neither `request` nor `response`. */
+export interface Call {
+  /** The function: `mutate`, `validate` or `image-review`. */
+  phase: string
+  path: string
+  status: number
+  ms: number
+  request?: {
+    uid: string
+    namespace?: string
+    operation: string
+    kind: { kind: string }
+    object: KubeObject | null
+  }
+  response?: { allowed: boolean; patch?: string; warnings?: string[] }
+}
+
+/** What a function logs about a review. */
+export interface Decision {
+  uid: string
+  seal: string
+  calls: { registry: number; kms: number }
+}
+
+/** By function: `down` cuts the connection, `slow` answers later than anybody waits. */
+export type Outage = Readonly<Record<string, 'down' | 'slow'>>
+
+export type Functions = Awaited<ReturnType<typeof startFunctions>>
+
+/** A TLS endpoint that leads to built bundles in the Lambda emulator, and notes what passes. */
+export async function startFunctions(workspace: Workspace, { key, cert }: DevCertificates) {
+  const env = { ...AWS_ENV, SEAL_SECRET: randomBytes(32).toString('base64') }
+  const calls: Call[] = []
+  const lambdas = new Map<string, Lambda>()
+  let outage: Outage = {}
+
+  async function forward(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+    const { url = '', method = 'GET' } = incoming
+    const phase = /\/(mutate|validate|image-review)\b/.exec(url)?.[1] ?? 'validate'
+    const body = (await bodyOf(incoming)).toString('utf8')
+    if (outage[phase] === 'down') outgoing.destroy()
+    if (outage[phase] !== undefined) return
+    const start = performance.now()
+    const answer = await fetch(`${lambdas.get(phase)?.url}${url}`, {
+      method,
+      headers: { 'content-type': incoming.headers['content-type'] ?? '' },
+      body: body || null,
+    })
+    const text = await answer.text()
+    const review = answer.ok &&
+      body !== '' && { request: JSON.parse(body).request, response: JSON.parse(text).response }
+    calls.push({
+      phase,
+      path: url,
+      status: answer.status,
+      ms: performance.now() - start,
+      ...review,
+    })
+    outgoing.writeHead(answer.status, Object.fromEntries(answer.headers)).end(text)
+  }
+
+  const server = createServer({ key, cert }, (incoming, outgoing) => {
+    forward(incoming, outgoing).catch(() => outgoing.destroy())
+  })
+  workspace.onClose(() => closeServer(server))
+  const port = await listenLocally(server)
+  // An API server does not send a review again whose idle connection was closed at that moment.
+  server.keepAliveTimeout = 0
+
+  return {
+    url: `https://127.0.0.1:${port}`,
+    calls,
+
+    /** Later calls go to cold functions of the bundles in this folder; those under way end where they began. */
+    async deploy(folder: string): Promise<void> {
+      for (const phase of readdirSync(folder)) {
+        const entry = path.join(folder, phase, 'index.mjs')
+        const lambda = await startLambda({ entry, env, frontDoor: 'http-api', timeoutMs: 35_000 })
+        workspace.onClose(lambda.close)
+        lambdas.set(phase, lambda)
+      }
+    },
+
+    /** The log line about a call; it may arrive after the answer. */
+    decisionOf({ phase, request }: Call): Decision | undefined {
+      const line = lambdas
+        .get(phase)
+        ?.lines.find((each) => each.includes('"event":"decision"') && each.includes(request!.uid))
+      return line === undefined ? undefined : JSON.parse(line)
+    },
+
+    async while<T>(state: Outage, work: () => Promise<T>): Promise<T> {
+      outage = state
+      try {
+        return await work()
+      } finally {
+        outage = {}
+      }
+    },
+  }
+}

@@ -1,0 +1,40 @@
+import { startKms } from '#functions/local/kms.ts'
+import { createDevCertificates } from '#functions/local/tls.ts'
+import { startFunctions } from './functions.ts'
+import { signedPolicy, trusting } from './policies.ts'
+import { createProject } from './project.ts'
+import { startRegistry } from './registry.ts'
+import type { Workspace } from './workspace.ts'
+
+export type Outside = Awaited<ReturnType<typeof startOutside>>
+
+/** All that is outside the cluster: a registry with images, KMS, the endpoint of the functions and the user's project. */
+export async function startOutside(workspace: Workspace) {
+  const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+  const registry = await startRegistry(workspace)
+  const functions = await startFunctions(workspace, tls)
+  const kms = await startKms()
+  workspace.onClose(kms.close)
+  await kms.createKey({ alias: 'alias/release', spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY' })
+  await kms.createKey({ alias: 'alias/seal', spec: 'HMAC_256', usage: 'GENERATE_VERIFY_MAC' })
+  const attestors = trusting({ data: await registry.newKey('team') })
+  const matchImageReferences = [{ glob: `${registry.host}/*` }]
+  return {
+    workspace,
+    tls,
+    registry,
+    functions,
+    kms,
+    project: createProject(workspace, { functions, registryHost: registry.host, kms, ca: tls.ca }),
+    images: {
+      signed: await registry.push('signed', { key: 'team' }),
+      alsoSigned: await registry.push('also-signed', { key: 'team', format: 'bundle' }),
+      unsigned: await registry.push('unsigned'),
+      alsoUnsigned: await registry.push('also-unsigned'),
+    },
+    kmsKey: (alias: 'release' | 'seal') => `awskms://${new URL(kms.url).host}/alias/${alias}`,
+    /** A policy about the images of this registry that trusts the key `team`. */
+    policy: (name: string, spec: object = {}) =>
+      signedPolicy(name, { attestors, matchImageReferences, ...spec }),
+  }
+}

@@ -1,0 +1,23 @@
+import { existsSync } from 'node:fs'
+import path from 'node:path'
+
+const PROGRAMS = [
+  'etcd',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kubectl',
+  'cosign',
+  'docker-registry',
+] as const
+
+/** Where programs are looked for, in the form of `PATH`. */
+export const SEARCH_PATH = [process.env.KUBEBUILDER_ASSETS, process.env.PATH]
+  .flatMap((folders) => (folders ? folders.split(path.delimiter) : []))
+  .map((folder) => path.resolve(folder))
+  .join(path.delimiter)
+
+/** The programs that the suite needs and this machine has not. */
+export const MISSING = PROGRAMS.filter(
+  (name) =>
+    !SEARCH_PATH.split(path.delimiter).some((folder) => existsSync(path.join(folder, name))),
+)

@@ -1,0 +1,87 @@
+import { createHash } from 'node:crypto'
+import path from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { stringify } from 'yaml'
+import { newToken } from '#functions/cli/token.ts'
+import type { Functions } from './functions.ts'
+import { type Result, succeeded, type Workspace } from './workspace.ts'
+
+/** The command line under test; another version's shows what a scenario catches. */
+export const CLI = path.resolve(
+  process.env.COUNTERSIGN_CLI ??
+    fileURLToPath(new URL('../../../dist/cli/countersign.mjs', import.meta.url)),
+)
+
+/** What a scenario wants of config, policies and webhooks. */
+export interface Setup {
+  policies: readonly object[]
+  /** Members of `outcomes` in the config. */
+  outcomes?: object
+  /** Members of the cluster in the config. */
+  cluster?: object
+  /** Of `countersign webhooks`. */
+  flags?: string
+}
+
+export interface Surroundings {
+  functions: Functions
+  registryHost: string
+  kms: { url: string; region: string }
+  ca: string
+}
+
+export type Project = ReturnType<typeof createProject>
+
+/** The folder of a user with one cluster, `lab`, and the commands that they run in it. */
+export function createProject(
+  workspace: Workspace,
+  { functions, registryHost, kms, ca }: Surroundings,
+) {
+  const token = newToken()
+  const attempt = (line: string): Promise<Result> =>
+    workspace.run(process.execPath, [CLI, ...line.trim().split(' ')])
+  const countersign = async (line: string) => succeeded(await attempt(line))
+  let builds = 0
+
+  return {
+    attempt,
+    countersign,
+
+    write({ policies, outcomes, cluster }: Setup): void {
+      const config = {
+        policies: 'policies',
+        endpoint: functions.url,
+        outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
+        kms: { region: kms.region, endpoints: [kms.url] },
+        registries: { allow: [registryHost], plainHttp: [registryHost] },
+        clusters: [
+          {
+            name: 'lab',
+            tokens: [createHash('sha256').update(token).digest('hex')],
+            kubernetes: '1.34',
+            // A busy machine is not to look like an outage.
+            timeouts: { mutateSeconds: 30, validateSeconds: 30 },
+            webhooks: { caFile: 'ca.pem' },
+            ...cluster,
+          },
+        ],
+      }
+      workspace.write('ca.pem', ca)
+      workspace.write('token.txt', token)
+      workspace.write('countersign.yaml', stringify(config))
+      workspace.write('policies/all.yaml', policies.map((each) => stringify(each)).join('---\n'))
+    },
+
+    /** Builds and deploys. Each build has its own folder, since functions that still answer load chunks from theirs. */
+    async deploy(): Promise<void> {
+      const out = `build-${builds++}`
+      await countersign(`build --out ${out}`)
+      await functions.deploy(path.join(workspace.folder, out, 'lambda'))
+    },
+
+    /** What `countersign webhooks` prints. */
+    async webhooks(flags = ''): Promise<string> {
+      return (await countersign(`webhooks --cluster lab --token-file token.txt ${flags}`)).stdout
+    },
+  }
+}

@@ -1,0 +1,79 @@
+import { readFile } from 'node:fs/promises'
+import path from 'node:path'
+import { pushImage } from '#functions/local/image.ts'
+import { freePort } from './ports.ts'
+import { succeeded, type Workspace } from './workspace.ts'
+
+/** An image as a manifest names it, and as the mutate phase leaves it. */
+export interface Image {
+  tag: string
+  pinned: string
+}
+
+export interface PushOptions {
+  /** Name of the key that signs; unsigned when absent. */
+  key?: string
+  /** Where cosign puts the signature: under a `.sig` tag, or in a Sigstore bundle among the referrers. */
+  format?: 'tag' | 'bundle'
+}
+
+export type Registry = Awaited<ReturnType<typeof startRegistry>>
+
+/** The registry of the Distribution project, and cosign to sign what is in it. */
+export async function startRegistry(workspace: Workspace) {
+  const host = `127.0.0.1:${await freePort()}`
+  const url = `http://${host}`
+  const config = workspace.write('registry.yaml', {
+    version: '0.1',
+    log: { level: 'error', accesslog: { disabled: true } },
+    storage: { filesystem: { rootdirectory: path.join(workspace.folder, 'registry') } },
+    http: { addr: host },
+  })
+  const serve = () =>
+    workspace.serve(
+      'docker-registry',
+      ['serve', config],
+      async () => (await fetch(`${url}/v2/`)).ok,
+    )
+  // Should a version of cosign want a trusted root after all, it asks here and not Sigstore.
+  const env = { COSIGN_PASSWORD: '', TUF_MIRROR: url }
+  const cosign = async (line: string) =>
+    succeeded(await workspace.run('cosign', line.split(' '), { env }))
+  let server = await serve()
+  let pushes = 0
+
+  return {
+    host,
+
+    /** The public half of a new key, PEM. */
+    async newKey(name: string): Promise<string> {
+      await cosign(`generate-key-pair --output-key-prefix=${name}`)
+      return readFile(path.join(workspace.folder, `${name}.pub`), 'utf8')
+    },
+
+    /** A new image under the tag `1`, which moves when the repository has one already. */
+    async push(repository: string, { key, format = 'tag' }: PushOptions = {}): Promise<Image> {
+      const { digest } = await pushImage({ url, repository }, { text: `${pushes++}`, tag: '1' })
+      const name = `${host}/${repository}`
+      if (key !== undefined) {
+        const offline = '--tlog-upload=false --use-signing-config=false'
+        await cosign(
+          `sign --yes --key=${key}.key ${offline} --new-bundle-format=${format === 'bundle'} ${name}@${digest}`,
+        )
+      }
+      return { tag: `${name}:1`, pinned: `${name}:1@${digest}` }
+    },
+
+    /** What `work` gives while the registry refuses connections (`down`), or takes them and says nothing (`silent`). */
+    async while<T>(state: 'down' | 'silent', work: () => Promise<T>): Promise<T> {
+      server.child.kill(state === 'down' ? 'SIGKILL' : 'SIGSTOP')
+      if (state === 'down') await server.ended
+      try {
+        return await work()
+      } finally {
+        if (state === 'down') server = await serve()
+        else server.child.kill('SIGCONT')
+      }
+    },
+  }
+}

@@ -1,0 +1,116 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SEARCH_PATH } from './programs.ts'
+
+/** Keeps the AWS SDK from looking for real credentials. */
+export const AWS_ENV = {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_ACCESS_KEY_ID: 'test',
+  AWS_SECRET_ACCESS_KEY: 'test',
+  AWS_REGION: 'eu-central-1',
+}
+
+/** What came of a command; `code` is null where a signal ended it. */
+export interface Result {
+  code: number | null
+  stdout: string
+  stderr: string
+}
+
+export interface RunOptions {
+  input?: string
+  env?: Record<string, string>
+}
+
+export interface Running {
+  child: ChildProcess
+  ended: Promise<Result>
+}
+
+const START_MS = 120_000
+
+/** The result of a command that had to succeed. */
+export function succeeded(result: Result): Result {
+  if (result.code === 0) return result
+  throw new Error(`exit code ${result.code}: ${result.stderr}${result.stdout}`)
+}
+
+/** A temporary folder and all that runs in it. Programs see nothing of the user's environment: no kubeconfig, login or proxy. */
+export class Workspace {
+  readonly folder = mkdtempSync(path.join(tmpdir(), 'countersign-cluster-'))
+  readonly #running = new Set<Running>()
+  readonly #closers: (() => Promise<void>)[] = []
+
+  /** The path of the file as it was written; what is no text becomes JSON. */
+  write(name: string, content: string | object): string {
+    const file = path.join(this.folder, name)
+    mkdirSync(path.dirname(file), { recursive: true })
+    writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content))
+    return file
+  }
+
+  run(program: string, args: readonly string[], options: RunOptions = {}): Promise<Result> {
+    return this.#spawn(program, args, options).ended
+  }
+
+  /** A server, once it is ready. Throws the end of its log when it ends first or never is. */
+  async serve(
+    program: string,
+    args: readonly string[],
+    isReady: () => Promise<boolean>,
+  ): Promise<Running> {
+    const server = this.#spawn(program, args, {})
+    const deadline = Date.now() + START_MS
+    while (this.#running.has(server) && Date.now() < deadline) {
+      if (await isReady().catch(() => false)) return server
+      await sleep(100)
+    }
+    server.child.kill('SIGKILL')
+    throw new Error(`${program} did not start:\n${(await server.ended).stderr.slice(-4000)}`)
+  }
+
+  onClose(close: () => Promise<void>): void {
+    this.#closers.push(close)
+  }
+
+  async close(): Promise<void> {
+    const running = [...this.#running]
+    // Nothing they hold is worth the wait for an orderly end.
+    for (const { child } of running) child.kill('SIGKILL')
+    await Promise.allSettled([
+      ...running.map(({ ended }) => ended),
+      ...this.#closers.map((close) => close()),
+    ])
+    rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  #spawn(program: string, args: readonly string[], { input, env }: RunOptions): Running {
+    const child = spawn(program, args, {
+      cwd: this.folder,
+      env: { PATH: SEARCH_PATH, HOME: this.folder, NO_COLOR: '1', ...AWS_ENV, ...env },
+    })
+    const output = { stdout: '', stderr: '' }
+    for (const name of ['stdout', 'stderr'] as const) {
+      child[name].setEncoding('utf8').on('data', (text: string) => {
+        output[name] += text
+      })
+    }
+    child.on('error', ({ message }) => {
+      output.stderr += message
+    })
+    // A program may end without reading; its exit code tells.
+    child.stdin.on('error', () => undefined).end(input)
+    const ended = new Promise<Result>((resolve) => {
+      child.on('close', (code) => {
+        this.#running.delete(running)
+        resolve({ code, ...output })
+      })
+    })
+    const running = { child, ended }
+    this.#running.add(running)
+    return running
+  }
+}
