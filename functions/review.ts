@@ -21,6 +21,8 @@ import type { Deadline } from './deadline.ts'
 
 /** Audit annotation of every answer: start of the hash of the policies and exceptions that it rests on. */
 export const AUDIT_POLICY_SET = 'image-policy-set'
+/** Audit annotation of an answer to a URL that names a policy which the cluster does not have. */
+export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
 
 /** What decides about a request in one phase. */
 export type Flow = ImagePolicyEngine[Phase]
@@ -108,12 +110,12 @@ function withUnknownNames(
   if (names.length === 0) return decision
   const listed = names.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
   const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
-  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded`
+  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
   return {
     ...decision,
     ...(phase === 'validate' && decision.allowed ? denialOf(text) : {}),
     warnings: [...decision.warnings, text],
-    auditAnnotations: { ...decision.auditAnnotations, 'image-policy-not-loaded': text },
+    auditAnnotations: { ...decision.auditAnnotations, [AUDIT_NOT_LOADED]: text },
     record: { ...decision.record, notLoaded: list },
   }
 }
