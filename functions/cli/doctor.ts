@@ -9,6 +9,7 @@ import { reviewedCluster } from '#functions/image-review-policies.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { clusterNamed, readDeployment } from './deployment.ts'
+import { readApplied } from './doctor/applied.ts'
 import { examine } from './doctor/examine.ts'
 import { doctorText } from './doctor/text.ts'
 import type { ClientIdentity, Patient } from './doctor/types.ts'
@@ -26,6 +27,7 @@ interface DoctorOptions {
   bearerFile?: string
   clientCert?: string
   clientKey?: string
+  applied?: string
   image: string
   calls: string
   output: Format
@@ -46,6 +48,7 @@ export function doctorCommand(cli: Cli): Command {
     .option('--bearer-file <file>', 'the bearer token, for clusters that want one')
     .option('--client-cert <file>', 'PEM client certificate, for clusters that want one')
     .option('--client-key <file>', 'its PEM key')
+    .option('--applied <file>', 'the webhook configurations of the cluster, as kubectl prints them')
     .option('--image <image>', 'the image of the Pod that is asked about', DOCTOR_IMAGE)
     .option('--calls <number>', 'how many calls to time', '5')
     .addOption(formatOption())
@@ -88,6 +91,7 @@ async function toPatient(
   const bearer = options.bearerFile && (await bearerOf(options.bearerFile))
   const client = await clientOf(options)
   const endpoint = options.endpoint ?? endpointOf(config, cluster)
+  const { policySet, names } = policiesOf(deployment, cluster, nodeHash)
   const patient = {
     cluster,
     endpoints: endpointsOf(endpoint),
@@ -95,7 +99,11 @@ async function toPatient(
     ...(bearer && { bearer }),
     ...(client && { client }),
     ...(ca && { ca }),
-    policySet: policiesOf(deployment, cluster, nodeHash).policySet,
+    policySet,
+    names,
+    ...(options.applied !== undefined && {
+      applied: await readApplied(options.applied, cluster.name),
+    }),
     reviewedPolicySet: policiesOf(deployment, reviewedCluster(cluster), nodeHash).policySet,
     calls,
     now: Date.now,
@@ -151,9 +159,14 @@ each host of endpoint. Nothing of a cluster is needed, and nothing is changed. T
 a host with a trusted certificate only. What nobody sees from here is whether the control plane may
 call out: what that means for managed ones is told.
 
+A webhook that names a policy which the functions lack denies everything. Where other policies are
+deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"
+says whether these files can be deployed. docs/changing-policies.md has the order.
+
 Exit codes: 0 nothing will hurt (there may be warnings), 1 something will, 2 bad input.
 
 Examples:
   $ countersign doctor --cluster prod-eu --token-file prod-eu.token
+  $ countersign doctor --cluster prod-eu --token-file prod-eu.token --applied applied.yaml
   $ countersign doctor --cluster prod-eu --endpoint https://localhost:8443 --ca-bundle .countersign/ca.pem --token-file -
 `

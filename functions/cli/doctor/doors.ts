@@ -1,5 +1,5 @@
 import type { EndpointName } from '#functions/endpoints.ts'
-import type { Patient } from './types.ts'
+import type { Named, Patient } from './types.ts'
 
 /** One place of the endpoint, and which functions are called there. */
 export interface Door {
@@ -33,8 +33,10 @@ export function routeUrl(
   { cluster, token }: Pick<Patient, 'cluster' | 'token'>,
   { url }: Pick<Door, 'url'>,
   route: Route,
+  { scope, names }: Named = { scope: 'ivpol', names: [] },
 ): string {
-  return `${url}/v1/${cluster.name}/${token}/${route === 'image-review' ? route : `ivpol/${route}`}`
+  const webhook = [scope, route, ...names.map(encodeURIComponent)].join('/')
+  return `${url}/v1/${cluster.name}/${token}/${route === 'image-review' ? route : webhook}`
 }
 
 /** The door of a route; `doorsOf` has one for each that a cluster calls. */

@@ -4,6 +4,7 @@ import { checkDns, checkTls, checkUrl } from './connection.ts'
 import { type Door, doorsOf, type Route, routeUrl } from './doors.ts'
 import { checkEgress } from './egress.ts'
 import { checkImageReview } from './image-review.ts'
+import { checkApplied, checkNames } from './names.ts'
 import { doctorPod, dryRunReview, imageReviewBody } from './pods.ts'
 import { checkBodyLimit, checkLatency, checkMutate, checkValidate, type Visit } from './reviews.ts'
 import { type Check, fail, ok, type Patient, skip, warn } from './types.ts'
@@ -104,13 +105,20 @@ async function ask(
     checks.push(...mutated.checks)
     pod = mutated.pod
   } else checks.push(...noMutate)
+  const { applied } = visit.patient
   const noValidate = closing('validate')
   if (!noValidate) {
     checks.push(...(await checkValidate(visit, pod)))
+    const isOther = checks.some(({ check, status }) => check === 'policies' && status === 'fail')
+    if (isOther) checks.push(await checkNames(visit))
+    if (applied) checks.push(await checkApplied(visit, applied))
     const { checks: latency, answers } = await checkLatency(visit, image)
     checks.push(...latency, checkClock(answers, visit.patient.now()))
     checks.push(await checkBodyLimit(visit))
-  } else checks.push(...noValidate)
+  } else {
+    checks.push(...noValidate)
+    if (applied) checks.push(skip('applied', 'not looked at, because validate cannot be asked'))
+  }
   if (visit.patient.cluster.imageReview === undefined) return
   checks.push(...(closing('image-review') || (await checkImageReview(visit, image))))
 }

@@ -10,7 +10,7 @@ import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Answered, Caller } from './caller.ts'
 import { type Door, doorFor, routeUrl } from './doors.ts'
 import { doctorPod, dryRunReview } from './pods.ts'
-import { type Check, fail, ok, type Patient, skip, warn } from './types.ts'
+import { type Check, fail, type Named, ok, type Patient, skip, warn } from './types.ts'
 
 /** Body of the largest object that an API server stores, which is what it may ask about. Characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
@@ -33,9 +33,10 @@ export async function review(
   { caller, patient, doors }: Visit,
   phase: Phase,
   object: Record<string, unknown>,
+  named?: Named,
 ): Promise<Reviewed> {
   const { uid, body } = dryRunReview(object)
-  const url = `${routeUrl(patient, doorFor(doors, phase), phase)}?timeout=${timeoutOf(patient.cluster, phase)}s`
+  const url = `${routeUrl(patient, doorFor(doors, phase), phase, named)}?timeout=${timeoutOf(patient.cluster, phase)}s`
   const answered = await caller.post(url, body)
   if (answered.status !== 200) {
     return { status: 'unusable', reason: `HTTP ${answered.status}`, answered }
@@ -108,7 +109,7 @@ export function policySetCheck(
     : fail(
         check,
         `policy set ${quoted(deployed)} is deployed, these files are ${expected}`,
-        `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed`,
+        `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed. Where a policy was removed, apply \`countersign webhooks\` before you deploy (docs/changing-policies.md)`,
       )
 }
 

@@ -1,4 +1,5 @@
 import type { ClusterConfig } from '#functions/config.ts'
+import type { ClusterPolicies } from '#functions/deployment.ts'
 import type { Endpoints } from '#functions/endpoints.ts'
 
 /** `skip`: could not be looked at, because of something that is named in `found`. */
@@ -18,6 +19,17 @@ export interface ClientIdentity {
   key: string
 }
 
+/** The policies that one URL names. */
+export interface Named {
+  scope: keyof ClusterPolicies['names']
+  names: readonly string[]
+}
+
+/** A webhook that the cluster has. */
+export interface AppliedWebhook extends Named {
+  isValidating: boolean
+}
+
 /** Whom to ask, and as whom. */
 export interface Patient {
   cluster: ClusterConfig
@@ -32,6 +44,10 @@ export interface Patient {
   policySet: string
   /** The same for answers to ImageReviews, which may rest on fewer policies. */
   reviewedPolicySet: string
+  /** The policies that these files give the cluster. */
+  names: ClusterPolicies['names']
+  /** Absent where nobody said what the cluster has. */
+  applied?: readonly AppliedWebhook[]
   /** How many reviews the latency is taken from. */
   calls: number
   /** Epoch milliseconds. */

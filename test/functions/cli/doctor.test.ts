@@ -671,3 +671,100 @@ describe('doctor', () => {
     expect(of('dns')).toMatchObject({ status: 'skip' })
   })
 })
+
+describe('doctor, while policies change', () => {
+  /** Makes these the policies of the files; `shop/a` is one of a namespace. */
+  async function havePolicies(keys: string): Promise<void> {
+    const documents = keys
+      .split(' ')
+      .map((key) =>
+        key.startsWith('shop/')
+          ? POLICY.replace('name: names', `name: ${key.slice(5)}, namespace: shop`).replace(
+              'kind: ',
+              'kind: Namespaced',
+            )
+          : POLICY.replace('name: names', `name: ${key}`),
+      )
+    await writeFile(path.join(folder, 'policies/names.yaml'), documents.join('---\n'))
+  }
+
+  async function webhooks(...args: string[]): Promise<string> {
+    const config = path.join(folder, 'countersign.yaml')
+    const env = { COUNTERSIGN_TOKEN: TOKEN }
+    return (
+      await countersign(['webhooks', '--cluster', 'prod', '--config', config, ...args], { env })
+    ).out
+  }
+
+  async function doctorWith(endpoint: string, applied: string) {
+    await writeFile(path.join(folder, 'applied'), applied)
+    return doctor(endpoint, '--applied', path.join(folder, 'applied'))
+  }
+
+  const MANY = Array.from({ length: 20 }, (_, index) => `p${index}`).join(' ')
+  const APPLICABLE =
+    'ok: the functions have every name of these files: their webhooks can be applied'
+  const DEPLOYABLE = 'ok: the webhooks name the policies of these files'
+  const LACKS_B = 'fail: the functions lack "b": webhooks of these files would deny everything'
+  const UNASKED_B = 'warn: no validating webhook asks about "b"'
+  const stillNames = (name: string) => `fail: the webhooks name "${name}", which these files lack`
+  const DENYING = 'fail: the webhooks name "b", which the functions lack: they deny everything now'
+
+  // In the cluster, in the functions, in the files; then what "names" and "applied" say.
+  test.each([
+    ['nothing is to be done', 'a shop/b', 'a shop/b', 'a shop/b', undefined, DEPLOYABLE],
+    ['a new policy is deployed first', 'a', 'a', 'a b', LACKS_B, UNASKED_B],
+    ['one among many is new', MANY, MANY, `${MANY} b`, LACKS_B, UNASKED_B],
+    ['a deployed policy is not enforced yet', 'a', 'a b', 'a b', undefined, UNASKED_B],
+    ['a removal is applied first', 'a b', 'a b', 'a', APPLICABLE, stillNames('b')],
+    ['an applied removal can be deployed', 'a', 'a b', 'a', APPLICABLE, DEPLOYABLE],
+    ['a rename has no order in one step', 'a', 'a', 'b', LACKS_B, stillNames('a')],
+    ['a move into a namespace is a rename', 'b', 'b', 'shop/b', LACKS_B, stillNames('b')],
+    ['a removal was deployed too early', 'a b', 'a', 'a', undefined, DENYING],
+    ['a new policy was applied too early', 'a b', 'a', 'a b', LACKS_B, DENYING],
+  ])('says that %s', async (_, cluster, functions, files, ...expected) => {
+    await havePolicies(cluster)
+    const applied = await webhooks()
+    await havePolicies(functions)
+    const endpoint = await deploy()
+    await havePolicies(files)
+    const { of } = await doctorWith(endpoint, applied)
+    const said = [of('names'), of('applied')].map((each) => each && `${each.status}: ${each.found}`)
+    expect(said).toEqual(expected)
+  })
+
+  test.each([
+    ['a list in JSON', 'ok', () => webhooks('-o', 'json')],
+    ['calls of a Service', 'ok', () => webhooks('--service', 'edge/door')],
+    ['files of the API server', 'ok', () => webhooks('--flavour', 'static')],
+    [
+      'a URL without names',
+      'ok',
+      async () => (await webhooks()).replace('validate/names', 'validate'),
+    ],
+    [
+      'URLs of another cluster',
+      'warn',
+      async () => (await webhooks()).replaceAll('/prod/', '/lab/'),
+    ],
+    ['an empty list', 'warn', async () => '{"kind":"List","items":[]}'],
+  ])('reads %s: %s', async (_, status, applied) => {
+    const { of } = await doctorWith(await deploy(), await applied())
+    expect(of('applied')?.status).toBe(status)
+  })
+
+  test('does not take silence about names for a yes', async () => {
+    const endpoint = await deploy({ answer: (url) => (url.includes('/names') ? 502 : undefined) })
+    const { of } = await doctorWith(endpoint, await webhooks())
+    expect(of('applied')?.status).toBe('skip')
+  })
+
+  test.each([
+    ['an empty file', ''],
+    ['other objects', POLICY],
+    ['broken YAML, without quoting it', `url: *${TOKEN}`],
+  ])('refuses %s', async (_, text) => {
+    const { code, err } = await doctorWith(await deploy(), text)
+    expect([code, err]).toEqual([2, expect.stringContaining('--applied ')])
+  })
+})

@@ -1,0 +1,59 @@
+import { readText } from '#functions/files.ts'
+import { namedPolicies } from '#functions/named-policies.ts'
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
+import { parseJsonOrYaml } from '#shared/yaml.ts'
+import type { AppliedWebhook } from './types.ts'
+
+const KINDS: readonly unknown[] = ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']
+/** The end of a URL of ours; an endpoint may have a path of its own before it. */
+const ROUTE = /\/v1\/([^/]+)\/[^/]+\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
+
+/**
+ * The webhooks that call the functions as this cluster, out of a file with configurations or lists of them. Throws `CONFIG_INVALID` for any
+ * other file, such as the empty one that a failed kubectl leaves: it must not pass for a cluster that names no policy.
+ */
+export async function readApplied(file: string, cluster: string): Promise<AppliedWebhook[]> {
+  const documents = documentsOf(file, (await readText(file, 'CONFIG_INVALID')).text)
+  const objects = documents.flatMap((document) => listAt(document, 'items') ?? [document])
+  const configurations = objects.filter((object) => KINDS.includes(at(object, 'kind')))
+  const isEmptyList = documents.length > 0 && objects.length === 0
+  if (configurations.length === 0 && !isEmptyList) {
+    const message = `--applied ${file}: expected what \`kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations -o yaml\` prints`
+    throw new AdmissionError('CONFIG_INVALID', message)
+  }
+  return configurations
+    .flatMap((configuration) => listAt(configuration, 'webhooks') ?? [])
+    .flatMap((webhook) => callOf(at(webhook, 'clientConfig'), cluster) ?? [])
+}
+
+function documentsOf(file: string, text: string): JsonValue[] {
+  try {
+    return parseJsonOrYaml(text)
+  } catch (cause) {
+    // The place alone: what the parser says could quote a URL, which holds the token.
+    const place = toAdmissionError(cause, 'reading').faults[0]?.path ?? '1:1'
+    const message = `--applied ${file}: neither YAML nor JSON at ${place}`
+    throw new AdmissionError('CONFIG_INVALID', message, { cause })
+  }
+}
+
+function callOf(clientConfig: JsonValue | undefined, cluster: string): AppliedWebhook | undefined {
+  const called = at(clientConfig, 'url') ?? at(at(clientConfig, 'service'), 'path')
+  const [path, caller, scope, phase] = (typeof called === 'string' && ROUTE.exec(called)) || []
+  if (path === undefined || caller !== cluster) return undefined
+  return {
+    scope: scope === 'ivpol' ? 'ivpol' : 'nivpol',
+    isValidating: phase === 'validate',
+    names: namedPolicies(path),
+  }
+}
+
+function at(value: JsonValue | undefined, key: string): JsonValue | undefined {
+  return isJsonObject(value) ? getOwn(value, key) : undefined
+}
+
+function listAt(value: JsonValue, key: string): JsonValue[] | undefined {
+  const list = at(value, key)
+  return Array.isArray(list) ? list : undefined
+}

@@ -1,0 +1,99 @@
+import { AUDIT_NOT_LOADED } from '#functions/review.ts'
+import { doctorPod } from './pods.ts'
+import { quoted, review, type Visit } from './reviews.ts'
+import { type AppliedWebhook, type Check, fail, type Named, ok, skip, warn } from './types.ts'
+
+const SCOPES = ['ivpol', 'nivpol'] as const
+/** Names in one URL: with 253 characters each it is still one that gateways take. */
+const NAMES_AT_ONCE = 16
+const UNTOLD = 'the validate function did not say which policies it has'
+
+/** Whether the webhooks of these files can be applied while other policies are deployed. */
+export async function checkNames(visit: Visit): Promise<Check> {
+  const check = 'names'
+  const lacking = await notDeployed(visit, inFiles(visit))
+  if (lacking === undefined) return skip(check, UNTOLD)
+  if (lacking.length === 0) {
+    return ok(check, 'the functions have every name of these files: their webhooks can be applied')
+  }
+  return fail(
+    check,
+    `the functions lack ${listed(lacking)}: webhooks of these files would deny everything`,
+    'deploy before you apply `countersign webhooks`; for a rename, deploy both names first',
+  )
+}
+
+/** Whether the webhooks that the cluster has fit the functions as they are, and as these files will make them. */
+export async function checkApplied(
+  visit: Visit,
+  applied: readonly AppliedWebhook[],
+): Promise<Check> {
+  const check = 'applied'
+  const validating = applied.filter(({ isValidating }) => isValidating)
+  const lacking = await notDeployed(visit, validating)
+  if (lacking !== undefined && lacking.length > 0) {
+    return fail(
+      check,
+      `the webhooks name ${listed(lacking)}, which the functions lack: they deny everything now`,
+      'deploy what is missing, or apply `countersign webhooks` without it',
+    )
+  }
+  const removed = applied.flatMap(({ scope, names }) =>
+    names.filter((name) => !visit.patient.names[scope].has(name)),
+  )
+  if (removed.length > 0) {
+    return fail(
+      check,
+      `the webhooks name ${listed(removed)}, which these files lack`,
+      'apply `countersign webhooks` before you deploy; for a rename, deploy both names first',
+    )
+  }
+  if (lacking === undefined) return skip(check, UNTOLD)
+  const unasked = inFiles(visit).flatMap((named) => notAsked(named, validating))
+  if (unasked.length === 0) return ok(check, 'the webhooks name the policies of these files')
+  return warn(
+    check,
+    `no validating webhook asks about ${listed(unasked)}`,
+    'deploy, then apply `countersign webhooks`',
+  )
+}
+
+function inFiles({ patient }: Visit): Named[] {
+  return SCOPES.map((scope) => ({ scope, names: [...patient.names[scope]] }))
+}
+
+/** A URL without names asks about all policies of its scope. */
+function notAsked({ scope, names }: Named, webhooks: readonly Named[]): string[] {
+  const asked = webhooks.filter((each) => each.scope === scope).map((each) => each.names)
+  return names.filter((name) => !asked.some((each) => each.length === 0 || each.includes(name)))
+}
+
+/** The names that the validate function does not have, or undefined where it does not tell. It lists none, so groups that it objects to are halved. */
+async function notDeployed(visit: Visit, groups: readonly Named[]): Promise<string[] | undefined> {
+  const lacking: string[] = []
+  const open = groups.filter(({ names }) => names.length > 0)
+  for (const { scope, names } of open) {
+    const isFine = names.length <= NAMES_AT_ONCE && (await hasAll(visit, { scope, names }))
+    if (isFine === undefined) return undefined
+    if (isFine) continue
+    const half = names.length >> 1
+    if (half === 0) lacking.push(...names)
+    else open.push({ scope, names: names.slice(0, half) }, { scope, names: names.slice(half) })
+  }
+  return lacking
+}
+
+async function hasAll(visit: Visit, named: Named): Promise<boolean | undefined> {
+  // Without an image, so that no registry is asked.
+  const pod = { ...doctorPod(''), spec: { containers: [] } }
+  const reviewed = await review(visit, 'validate', pod, named)
+  if (reviewed.status === 'unusable') return undefined
+  const { auditAnnotations, status } = reviewed.response
+  if (auditAnnotations[AUDIT_NOT_LOADED] !== undefined) return false
+  return Number(status?.code ?? 0) >= 429 ? undefined : true
+}
+
+function listed(names: readonly string[]): string {
+  const each = [...new Set(names)].sort().map((name) => JSON.stringify(name))
+  return quoted(each.join(', '))
+}
