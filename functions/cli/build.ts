@@ -15,6 +15,7 @@ import { onlyClusters } from './clusters.ts'
 import { readDeployment } from './deployment.ts'
 import type { Cli, ExitCode, Format, Io } from './io.ts'
 import { faultList, formatOption, print } from './output.ts'
+import { ROLLOUT_ORDER } from './rollout-order.ts'
 
 interface BuildCommandOptions {
   config: string
@@ -68,7 +69,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
     bundles: bundles.map((bundle) => ({ ...bundle, entry: path.relative('', bundle.entry) })),
     ...(options.budgets ? { cel } : {}),
   }
-  print(io, options.output, data, () => text(io, data))
+  print(io, options.output, data, () => text(io, data) + ROLLOUT_ORDER)
   return options.budgets && [...bundles, ...cel].some(({ over }) => over.length > 0) ? 1 : 0
 }
 

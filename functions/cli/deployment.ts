@@ -36,7 +36,7 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
   const policies = path.join(folder, config.policies)
   const loaded = await loadPolicyFolder(policies, policyOptions)
   if (loaded.policies.length === 0) {
-    const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything`
+    const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/changing-policies.md)`
     throw new AdmissionError('POLICY_INVALID', message, { faults: loaded.warnings.map(toFault) })
   }
   const deployment = await deploymentOf(config, loaded.policies, configFile)

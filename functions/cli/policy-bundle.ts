@@ -17,6 +17,7 @@ import { type BundleVerdict, examineBundle, readBundleFile } from './policy-bund
 import { signerOf } from './policy-bundle/sign.ts'
 import { bundleText } from './policy-bundle/text.ts'
 import { type BundleTimes, payloadOf, signedBundle } from './policy-bundle/write.ts'
+import { ROLLOUT_ORDER } from './rollout-order.ts'
 
 interface BundleOptions {
   config: string
@@ -68,6 +69,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   if (verdict.verdict === 'refused') throw new AdmissionError('CONFIG_INVALID', verdict.reason)
   await writeWhole([{ file: out, content: text }])
   report(io, options.output, verdict)
+  if (options.output === 'text') io.out(ROLLOUT_ORDER)
   return 0
 }
 

@@ -177,6 +177,9 @@ clusters with imageReview: --flavour image-policy writes its files alone, --imag
 webhooks of another flavour, with all plugins in the one AdmissionConfiguration that an API server
 reads. It fails closed, and asks about Pods alone, in every namespace.
 
+Apply this after deploying a new policy, and before deploying without an old one. A plain kubectl
+apply leaves companions that are no longer printed: docs/changing-policies.md has one that prunes.
+
 Exit codes: 0 written, 1 with --check: other files, 2 faults, nothing is written.
 
 Examples:

@@ -18,6 +18,19 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true }))
 
+test('build says in which order to deploy and to apply webhooks', async () => {
+  const config = path.join(folder, 'countersign.yaml')
+  const { out } = await countersign([
+    'build',
+    '--config',
+    config,
+    '--out',
+    path.join(folder, 'out'),
+  ])
+  expect(out).toMatch(/policy added +deploy this, then apply/)
+  expect(out).toMatch(/policy removed +apply .* then deploy this/)
+})
+
 describe('build --out', () => {
   test.each([
     { name: 'that is a file', out: 'file', reason: /there is a file|a part of it is a file/ },
