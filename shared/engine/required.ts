@@ -22,6 +22,11 @@ export function requireEvidence(
   })
 }
 
+/** True where a policy wants evidence of an image that nobody has verified so far. */
+export function lacksEvidence({ prepared, images }: Finding, ledger: CallLedger): boolean {
+  return prepared.policy.required && images.some((image) => ledger.evidence(image) !== 'verified')
+}
+
 function missingEvidence(image: string, ledger: CallLedger): string {
   return ledger.evidence(image) === 'attempted'
     ? `image ${image} failed signature or attestation verification`

@@ -36,14 +36,21 @@ export async function markStanding(
   return findings.map((finding) => {
     const old = before.get(finding.prepared)
     const isStanding =
-      bad.includes(finding) && old !== undefined && stands(old, finding, subject, options.inquiry)
+      bad.includes(finding) && old !== undefined && stands(old, finding, subject, options)
     return isStanding ? { ...finding, standing: true } : finding
   })
 }
 
-function stands(old: Finding, found: Finding, subject: Subject, { isInDoubt }: Inquiry): boolean {
-  // A failure that names an image is one for want of evidence, which an outage may have kept back.
-  if (old.status === 'fail' && (old.image === undefined || !isInDoubt)) return true
+function stands(
+  old: Finding,
+  found: Finding,
+  subject: Subject,
+  { inquiry: { isInDoubt }, ledger }: StandingOptions,
+): boolean {
+  // A failure that names an image is one for want of evidence: that is a breach only where somebody looked and could tell.
+  const isSure =
+    old.image === undefined || (ledger.evidence(old.image) === 'attempted' && !isInDoubt)
+  if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInDoubt) return true
   // Without its namespace it is not even known whether the policy was about the old object.

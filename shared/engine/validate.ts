@@ -18,7 +18,7 @@ import {
 } from './hand-over.ts'
 import type { Inquiry } from './inquiry.ts'
 import type { Isolate } from './isolate.ts'
-import { requireEvidence } from './required.ts'
+import { lacksEvidence, requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
 
@@ -61,6 +61,12 @@ async function validate(
   const isSealed = (image: string) => isStrict && canBeSealed(image, subject)
   const ledger = new CallLedger(handOver.facts, { isSealed })
   const evaluated = await evaluateAll(covered, subject, { ledger, inquiry, exemptions })
+  if (concerned.length < selected.length && evaluated.some((each) => lacksEvidence(each, ledger))) {
+    // Policies without a say in this request still bring the evidence that others require.
+    const others = selected.filter((each) => !concerned.includes(each))
+    const rest = await applyPolicies(others, subject, call, isolate, inquiry)
+    await evaluateAll(rest.policies, subject, { ledger, inquiry, exemptions: rest.exemptions })
+  }
   const found = requireEvidence([...settled, ...missing, ...evaluated], subject, ledger)
   if (found.every(({ status }) => status === 'pass')) return verdictOn(found, inquiry, handOver.use)
   const { explain } = await import('./explaining.ts')

@@ -257,14 +257,32 @@ describe('an UPDATE that changes what a policy reads', () => {
     expect(validated.auditAnnotations).toEqual({ 'image-policy-findings': told })
   })
 
-  test('is refused where the old object lacks evidence only because the registry is down', async () => {
-    const validations = `    - expression: >-
-        images.containers.map(image, verifyImageSignatures(image, [attestors.release])).all(n, n >= 0)
-    - {expression: "!has(object.metadata.labels)", message: no labels}`
-    const engine = await world.engine([policyText(world.keys, { validations })])
-    const object = objectOf('Pod', { c: signed.pinned })
-    world.registry.faults.add({ kind: 'down' })
-    expect((await write(engine, labelled(object), object)).said).toContain('failed: no labels')
+  describe('where that policy requires evidence that another one brings', () => {
+    const validations = `    - {expression: "!object.metadata.?labels.bad.hasValue()", message: no bad label}`
+    const ON_NEW_SPEC =
+      '  matchConditions: [{name: new, expression: "oldObject == null || object.spec != oldObject.spec"}]'
+    const engineWith = (spec: string) =>
+      world.engine([
+        policyText(world.keys, { name: 'labels', validations }),
+        policyText(world.keys, { spec }),
+      ])
+
+    test.each([
+      { name: 'is refused for its own fault', spec: '' },
+      { name: 'also while the registry is down', spec: '', isDown: true },
+      { name: 'also where the other is not about the update', spec: ON_NEW_SPEC },
+    ])('$name', async ({ spec, isDown }) => {
+      if (isDown) world.registry.faults.add({ kind: 'down' })
+      const object = objectOf('Pod', { c: signed.pinned })
+      const { said } = await write(await engineWith(spec), labelled(object, { bad: '' }), object)
+      expect(said).toContain('Policy labels failed: no bad label')
+    })
+
+    test('is let in without a warning where it mends the fault', async () => {
+      const object = objectOf('Pod', { c: signed.pinned })
+      const { validated } = await write(await engineWith(''), object, labelled(object, { bad: '' }))
+      expect(validated).toMatchObject({ allowed: true, warnings: [] })
+    })
   })
 
   test('is refused while nobody can tell what the old object was', async () => {
