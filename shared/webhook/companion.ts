@@ -4,6 +4,8 @@ import { loadRegex } from '../cel/regex.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../outcome/annotation.ts'
 import { compareTexts, type LabelSelector } from '../policy/types.ts'
 import { webhookEnvironment } from './conditions.ts'
+import { keepsDigestsOnly } from './keep-digests.ts'
+import { HAS_CONTROLLER, NOT_OWNED } from './owned.ts'
 import { mergeSelectors } from './selectors.ts'
 import type {
   Webhook,
@@ -67,9 +69,10 @@ export async function companionPolicies(
   mutating: WebhookConfiguration,
   options: WebhookOptions,
 ): Promise<Companion> {
-  const updates = notUpdated(mutating.webhooks)
+  const webhooks = mutating.webhooks.filter((each) => !keepsDigestsOnly(each))
+  const updates = notUpdated(webhooks)
   const forbidding = await Promise.all(updates.map((each) => writing(each, options)))
-  const ignoring = mutating.webhooks.filter(({ failurePolicy }) => failurePolicy === 'Ignore')
+  const ignoring = webhooks.filter(({ failurePolicy }) => failurePolicy === 'Ignore')
   const showing = await Promise.all(ignoring.map((webhook) => failedOpen(webhook, options)))
   const objects = [...forbidding, ...showing].flat()
   const notes: WebhookNote[] = []
@@ -78,7 +81,7 @@ export async function companionPolicies(
     const message = `nothing has to keep users from writing ${SEAL_ANNOTATION} and ${OUTCOMES_ANNOTATION}: the mutate phase is called for updates of all that its policies are about, and replaces both`
     notes.push({ path, message })
   }
-  if (mutating.webhooks.some(mayLeaveOutUpdates)) {
+  if (webhooks.some(mayLeaveOutUpdates)) {
     const message =
       'updates that match conditions or object selectors leave out can write both annotations, and no policy can tell who did: what they say never counts unless the seal opens'
     notes.push({ path, message })
@@ -126,8 +129,9 @@ function eachOnce(rules: readonly WebhookRule[]): WebhookRule[] {
 }
 
 /** Whoever makes an object can have an update of it pass by. */
-function mayLeaveOutUpdates({ rules, matchConditions, objectSelector }: Webhook): boolean {
-  const isPartial = matchConditions !== undefined || Object.keys(objectSelector).length > 0
+function mayLeaveOutUpdates({ rules, matchConditions = [], objectSelector }: Webhook): boolean {
+  const isPartial =
+    matchConditions.some(({ name }) => name !== NOT_OWNED) || Object.keys(objectSelector).length > 0
   return isPartial && rules.some(hasUpdate)
 }
 
@@ -217,6 +221,11 @@ const SEEN =
   `object.metadata.?annotations[?'${OUTCOMES_ANNOTATION}'].hasValue() && (!${SEAL}.hasValue() || ` +
   `${SEAL}.value().matches('^v1[.][a-z0-9-]{1,32}[.][A-Za-z0-9_-]+[.][A-Za-z0-9_-]{43}$'))`
 
+/** The mutate phase writes nothing on an object from before its time while no image changes, and nothing on what a controller owns. */
+const LEFT_ALONE =
+  `oldObject != null && !oldObject.metadata.?annotations[?'${OUTCOMES_ANNOTATION}'].hasValue() || ` +
+  `request.kind.kind != 'Pod' && ${HAS_CONTROLLER}`
+
 async function failedOpen(
   webhook: Webhook,
   options: WebhookOptions,
@@ -224,10 +233,7 @@ async function failedOpen(
   const { name, matchPolicy, namespaceSelector, objectSelector, matchConditions } = webhook
   const resourceRules = webhook.rules.flatMap((rule): WebhookRule[] => {
     const resources = ownResources(rule)
-    const operations = rule.operations.filter((each) => each !== 'DELETE' && each !== 'CONNECT')
-    const changing = operations.includes('*') ? ['CREATE', 'UPDATE'] : operations
-    if (resources.length === 0 || changing.length === 0) return []
-    return [{ ...rule, operations: changing, resources }]
+    return resources.length === 0 ? [] : [{ ...rule, resources }]
   })
   if (resourceRules.length === 0) return []
   return withBinding(
@@ -237,7 +243,7 @@ async function failedOpen(
       actions: ['Warn', 'Audit'],
       matchConstraints: { matchPolicy, namespaceSelector, objectSelector, resourceRules },
       ...(matchConditions === undefined ? {} : { matchConditions }),
-      expression: SEEN,
+      expression: `${LEFT_ALONE} || ${SEEN}`,
       message:
         'no outcome of image verification: the mutate webhook did not answer and fails open, or no policy is about these images',
     },

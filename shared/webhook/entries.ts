@@ -4,6 +4,7 @@ import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { offloadedConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
+import { ownedCondition } from './owned.ts'
 import { webhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
 import { type PolicySource, placeOf } from './sources.ts'
@@ -15,6 +16,7 @@ export interface Entry {
   identity: EntryIdentity
   /** Names of its policies, by which the path calls them. */
   policies: string[]
+  sources: PolicySource[]
   rules: WebhookRule[]
   selectors: Selectors
   matchPolicy: 'Exact' | 'Equivalent'
@@ -41,7 +43,6 @@ export async function preparePolicies(
   options: WebhookOptions,
   { notes, faults }: { notes: WebhookNote[]; faults: WebhookNote[] },
 ): Promise<Prepared[]> {
-  const reserved = [bootstrapCondition(options)?.name].filter((name) => name !== undefined)
   return Promise.all(
     sources.map(async (source): Promise<Prepared> => {
       const { base } = source
@@ -57,6 +58,9 @@ export async function preparePolicies(
           'its rules are about nothing that is in a namespace, so that the policy would never be enforced: write it as an ImageValidatingPolicy'
         faults.push({ path, message })
       }
+      const reserved = [bootstrapCondition(options), ownedCondition([source], 'mutate')].flatMap(
+        (each) => each?.name ?? [],
+      )
       const offloaded = offloadedConditions(source, environment, reserved)
       for (const message of offloaded.notes) notes.push({ path, message })
       return {
@@ -116,6 +120,7 @@ function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry 
   return {
     identity: { route, failure, of: { policy: source } },
     policies: [base.name],
+    sources: [source],
     rules: webhookRules(formsOf(source)),
     selectors,
     matchPolicy: isExact(base) ? 'Exact' : 'Equivalent',
@@ -158,6 +163,7 @@ function sharedEntries(
       {
         identity: { route: first.source.route, failure, of },
         policies: group.map(({ source }) => source.base.name).sort(compareTexts),
+        sources: group.map(({ source }) => source),
         rules: webhookRules(group.flatMap(({ source }) => formsOf(source))),
         selectors: first.selectors,
         matchPolicy: 'Equivalent',

@@ -9,7 +9,10 @@ import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, entriesFor, type Prepared, preparePolicies } from './entries.ts'
+import { keepingDigests } from './keep-digests.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames } from './names.ts'
+import { ownedCondition } from './owned.ts'
+import { mutatingRules } from './rules.ts'
 import { type PolicySource, policySources } from './sources.ts'
 import type {
   ByPhase,
@@ -73,8 +76,12 @@ async function configurationFor(
     phase,
     baseName,
   )
-  const webhooks = entries.map((entry, index) =>
-    webhookOf(entry, names[index] ?? '', phase, options),
+  const webhooks = entries
+    .map((entry, index) => webhookOf(entry, names[index] ?? '', phase, options))
+    .filter(({ rules }) => rules.length > 0)
+    .sort((a, b) => compareTexts(a.name, b.name))
+  const keeping = await Promise.all(
+    (phase === 'mutate' ? webhooks : []).map((each) => keepingDigests(each, baseName)),
   )
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',
@@ -84,7 +91,7 @@ async function configurationFor(
       labels: { ...inOrder(labels ?? {}) },
       ...(annotations === undefined ? {} : { annotations: inOrder(annotations) }),
     },
-    webhooks: webhooks.sort((a, b) => compareTexts(a.name, b.name)),
+    webhooks: [...webhooks, ...keeping.flat()],
   }
 }
 
@@ -99,11 +106,11 @@ function webhookOf(
   options: WebhookOptions,
 ): Webhook {
   const { identity, rules, matchPolicy, selectors } = entry
-  const conditions = withBootstrap(entry, options)
+  const conditions = conditionsOf(entry, phase, options)
   return {
     name,
     clientConfig: clientConfigOf(entry, phase, options),
-    rules,
+    rules: phase === 'mutate' ? mutatingRules(rules) : rules,
     failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
     matchPolicy,
     namespaceSelector: selectors.namespaceSelector ?? {},
@@ -143,12 +150,15 @@ function clientConfigOf(
   return { service: { namespace, name, path: below(target.path ?? ''), port }, ...ca }
 }
 
-function withBootstrap(
-  { conditions, identity }: Entry,
+function conditionsOf(
+  { conditions, identity, sources }: Entry,
+  phase: WebhookPhase,
   options: WebhookOptions,
 ): WebhookCondition[] {
   const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
-  return bootstrap === undefined ? conditions : [...conditions, bootstrap]
+  return [...conditions, bootstrap, ownedCondition(sources, phase)].filter(
+    (each) => each !== undefined,
+  )
 }
 
 /** URLs that gateways in front of functions would refuse. */

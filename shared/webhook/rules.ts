@@ -21,8 +21,24 @@ export function webhookRules(policies: readonly CompiledPolicy[]): WebhookRule[]
         }),
       ),
   )
+  return eachOnce(rules)
+}
+
+function eachOnce(rules: readonly WebhookRule[]): WebhookRule[] {
   const byText = new Map(rules.map((rule) => [JSON.stringify(rule), rule]))
   return [...byText.values()].sort(compareRules)
+}
+
+/** The rules as a mutating webhook has them: only a creation and an update have an object that is stored. */
+export function mutatingRules(rules: readonly WebhookRule[]): WebhookRule[] {
+  return eachOnce(
+    rules.flatMap((rule) => {
+      const operations = ['CREATE', 'UPDATE'].filter(
+        (each) => rule.operations.includes(each) || rule.operations.includes('*'),
+      )
+      return operations.length === 0 ? [] : [{ ...rule, operations }]
+    }),
+  )
 }
 
 /**

@@ -7,6 +7,7 @@ import type { WebhookOptions } from '#shared/webhook/types.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { foldersWith } from '#test/conformance/kyverno.ts'
+import { withoutOurs } from '#test/shared/webhook/policies.ts'
 
 /** How Kyverno's own chart sets it up, where its cases were written. */
 const KYVERNO: WebhookOptions = {
@@ -55,7 +56,9 @@ export async function runWebhooks(casesDir: string): Promise<SuiteResult> {
     tally.record(`${folder}: rules of the API server`, '[]', JSON.stringify(wrong))
     for (const expected of parseYaml(read('webhooks.yaml'))) {
       const kind = isJsonObject(expected) ? String(expected.kind) : 'document'
-      const made = parseJson(JSON.stringify(kind === mutating.kind ? mutating : validating))
+      const made = parseJson(
+        JSON.stringify(withoutOurs(kind === mutating.kind ? mutating : validating)),
+      )
       for (const [at, wanted, got] of membersOf(expected, made)) {
         tally.record(`${folder}: ${kind} ${at}`, wanted, got)
       }

@@ -1,4 +1,4 @@
-import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
 import { compile } from '#shared/cel/compile.ts'
 import { kubernetesLibrary } from '#shared/cel/libraries.ts'
 import { plan } from '#shared/cel/plan.ts'
@@ -19,6 +19,11 @@ export interface Asked {
   namespace: string
   labels: Record<string, string>
   user: string
+  /** It has an owner, which is its controller or not. */
+  owner?: { controller?: boolean }
+  spec?: JsonObject
+  /** The same as `spec` when absent. */
+  oldSpec?: JsonObject
 }
 
 /** A version and group that the API server would convert the object to. */
@@ -134,7 +139,9 @@ export function reviewOf(asked: Asked, form: Form): AdmissionRequest {
   const { group, version, kind, resource, operation, namespace, labels, subResource } = asked
   const apiVersion = form.group === '' ? form.version : `${form.group}/${form.version}`
   const name = resource === 'namespaces' ? namespace : 'x'
-  const object = { apiVersion, kind: form.kind, metadata: { name, labels }, spec: {} }
+  const { owner, spec = {}, oldSpec = spec } = asked
+  const metadata = { name, labels, ...(owner && { ownerReferences: [owner] }) }
+  const object = { apiVersion, kind: form.kind, metadata, spec }
   return {
     uid: 'u',
     kind: { group: form.group, version: form.version, kind: form.kind },
@@ -147,7 +154,7 @@ export function reviewOf(asked: Asked, form: Form): AdmissionRequest {
     operation,
     userInfo: { username: asked.user },
     object: operation === 'DELETE' ? null : object,
-    oldObject: operation === 'CREATE' ? null : object,
+    oldObject: operation === 'CREATE' ? null : { ...object, spec: oldSpec },
     dryRun: false,
     options: null,
   }

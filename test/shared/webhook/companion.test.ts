@@ -481,6 +481,14 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     expect(await allows(policy, { object })).toBe(allowed)
   })
 
+  test.each([
+    { name: 'an object from before the webhooks is updated in silence', old: pod(), allowed: true },
+    { name: 'one that has lost its outcomes is told of', old: pod(BOTH), allowed: false },
+  ])('$name', async ({ old, allowed }) => {
+    const policy = await policyNamed(documents, 'failed-open.')
+    expect(await allows(policy, { object: pod(), oldObject: old })).toBe(allowed)
+  })
+
   test('it is asked about what the webhook is called for, warns, and is there for what fails open alone', async () => {
     const { objects, mutating } = await companion([
       ...documents,

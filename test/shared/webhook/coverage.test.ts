@@ -268,7 +268,7 @@ async function check(
     const forms = policies.filter((policy) => policyKey(policy) === key)
     const [policy] = forms
     if (policy === undefined || policy.mode === 'JSON') continue
-    if (phase === 'mutate' && !policy.mutateDigest) continue
+    if (phase === 'mutate' && (!policy.mutateDigest || one.operation === 'DELETE')) continue
     if (policy.namespace !== undefined && policy.namespace !== one.namespace) continue
     const naming = webhooks.flatMap((webhook, index) => {
       const call = calls[index]

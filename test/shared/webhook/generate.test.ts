@@ -4,7 +4,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { generateWebhooks, ivpolsNeedingMutation } from '#shared/webhook/generate.ts'
 import { policySources } from '#shared/webhook/sources.ts'
 import type { GeneratedWebhooks, Webhook, WebhookOptions } from '#shared/webhook/types.ts'
-import { compiled, POD_RULE, type PolicyText } from './policies.ts'
+import { compiled, POD_RULE, type PolicyText, withoutOurs } from './policies.ts'
 
 const OPTIONS: WebhookOptions = {
   target: { kind: 'url', base: 'https://admission.example.com/v1/prod/token' },
@@ -25,7 +25,11 @@ async function generated(
 ): Promise<{ mutating: Webhook[]; validating: Webhook[]; notes: readonly { message: string }[] }> {
   const { mutating, validating, faults, notes } = await generate(documents, options)
   expect(faults).toEqual([])
-  return { mutating: mutating.webhooks, validating: validating.webhooks, notes }
+  return {
+    mutating: withoutOurs(mutating).webhooks,
+    validating: withoutOurs(validating).webhooks,
+    notes,
+  }
 }
 
 const rulesOf = ({ rules }: Webhook) =>
@@ -621,8 +625,8 @@ describe('generateWebhooks', () => {
       {
         name: 'one place less with the bootstrap condition',
         options: { excludeBootstrap: true },
-        kept: 21,
-        left: 1,
+        kept: 20,
+        left: 2,
       },
     ])('$name', async ({ options, kept, left }) => {
       const { validating, notes } = await generated(

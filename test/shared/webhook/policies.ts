@@ -1,5 +1,8 @@
 import { loadPolicies } from '#shared/policy/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { keepsDigestsOnly } from '#shared/webhook/keep-digests.ts'
+import { NOT_OWNED } from '#shared/webhook/owned.ts'
+import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 
 /** What a document of a test says; everything else is the least that a policy needs. */
 export interface PolicyText {
@@ -40,4 +43,15 @@ export async function compiled(...documents: readonly PolicyText[]): Promise<Com
   const { policies, faults } = await loadPolicies(files)
   if (faults.length > 0) throw new TypeError(JSON.stringify(faults))
   return [...policies]
+}
+
+/** A configuration without the two things that Kyverno has no counterpart of: the condition about owners, and webhooks that keep digests. */
+export function withoutOurs(configuration: WebhookConfiguration): WebhookConfiguration {
+  const webhooks = configuration.webhooks
+    .filter((webhook) => !keepsDigestsOnly(webhook))
+    .map(({ matchConditions: all = [], ...webhook }) => {
+      const matchConditions = all.filter(({ name }) => name !== NOT_OWNED)
+      return matchConditions.length === 0 ? webhook : { ...webhook, matchConditions }
+    })
+  return { ...configuration, webhooks }
 }

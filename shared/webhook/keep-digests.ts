@@ -1,0 +1,49 @@
+import { sha256, toHex, utf8 } from '../bytes.ts'
+import { notOwned } from './owned.ts'
+import type { Webhook, WebhookCondition } from './types.ts'
+import { CONTROLLERS, isAbout, PODS } from './workloads.ts'
+
+function podSpecOf(root: string): string {
+  return `${root}.spec.?jobTemplate.spec.template.spec.or(${root}.spec.?template.spec).orValue(${root}.spec)`
+}
+
+const LOSES_DIGEST: WebhookCondition = {
+  name: 'countersign.dev/loses-digest',
+  expression:
+    `['containers', 'initContainers'].exists(key, ${podSpecOf('object')}[?key].orValue([]).exists(now, ` +
+    `${podSpecOf('oldObject')}[?key].orValue([]).exists(old, old.name == now.name && old.image.startsWith(now.image + '@'))))`,
+}
+
+/**
+ * For a mutating webhook that pins workloads when they are created and is not asked when they are updated: one that is asked about just those
+ * updates that take a digest off again. Without it the same manifest, applied twice, restarts Pods and is refused for a Job. It fails open, since
+ * no policy wants updates judged.
+ */
+export async function keepingDigests(webhook: Webhook, baseName: string): Promise<Webhook[]> {
+  const { name, rules } = webhook
+  const left = [PODS, ...CONTROLLERS].filter(
+    (each) => isAbout(rules, each, ['CREATE']) && !isAbout(rules, each, ['UPDATE']),
+  )
+  if (left.length === 0) return []
+  const owned = notOwned(left.filter((each) => each !== PODS))
+  return [
+    {
+      ...webhook,
+      name: `keep-digests-${toHex(await sha256(utf8(name))).slice(0, 16)}.mutate.${baseName}`,
+      rules: [...new Set(left.map(({ group }) => group))].map((group) => ({
+        apiGroups: [group],
+        apiVersions: ['v1'],
+        operations: ['UPDATE'],
+        resources: left.filter((each) => each.group === group).map(({ resource }) => resource),
+        scope: 'Namespaced',
+      })),
+      failurePolicy: 'Ignore',
+      matchConditions: owned === undefined ? [LOSES_DIGEST] : [LOSES_DIGEST, owned],
+    },
+  ]
+}
+
+/** True for a webhook that only keeps digests: it has no policy evaluated and writes no outcome. */
+export function keepsDigestsOnly({ matchConditions }: Webhook): boolean {
+  return matchConditions?.[0]?.expression === LOSES_DIGEST.expression
+}

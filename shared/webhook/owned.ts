@@ -1,0 +1,86 @@
+import type { Node } from '../cel/ast.ts'
+import { chainsOf } from '../cel/ranges.ts'
+import type { CompiledPolicy } from '../policy/types.ts'
+import type { PolicySource } from './sources.ts'
+import type { WebhookCondition, WebhookPhase } from './types.ts'
+import { CONTROLLERS, isAbout, PODS, type Workload } from './workloads.ts'
+
+/** Name of the condition that leaves out what a controller owns. */
+export const NOT_OWNED = 'countersign.dev/not-owned'
+
+/** CEL: an owner of the object is its controller. */
+export const HAS_CONTROLLER =
+  'object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))'
+
+/**
+ * The condition that keeps the API server from asking about owned workloads of which these policies would say nothing, so that a rollout does not
+ * wait for the functions. Mutate never patches one; validate passes it over for a policy that judges its Pods. Undefined where there are none.
+ */
+export function ownedCondition(
+  sources: readonly PolicySource[],
+  phase: WebhookPhase,
+): WebhookCondition | undefined {
+  return notOwned(
+    CONTROLLERS.filter((workload) => {
+      const about = sources.filter(({ base, variants }) =>
+        [base, ...variants].some((form) => isAbout(form.matchConstraints.resourceRules, workload)),
+      )
+      return about.length > 0 && (phase === 'mutate' || about.every(judgesPods))
+    }),
+  )
+}
+
+/** The condition that leaves out these workloads where a controller owns them. */
+export function notOwned(workloads: readonly Workload[]): WebhookCondition | undefined {
+  if (workloads.length === 0) return undefined
+  const listed = workloads.map(({ group, resource }) => `'${group}/${resource}'`).join(', ')
+  const isOther = `!(request.resource.group + '/' + request.resource.resource in [${listed}])`
+  return {
+    name: NOT_OWNED,
+    expression: `${isOther} || object == null || request.?subResource.orValue('') != '' || !${HAS_CONTROLLER}`,
+  }
+}
+
+/** True where the document alone shows that a policy about a workload is about its Pods too. In any other case the function finds that out. */
+function judgesPods({ base, variants }: PolicySource): boolean {
+  const { resourceRules, excludeResourceRules } = base.matchConstraints
+  const unnamed = resourceRules.filter(({ resourceNames = [] }) => resourceNames.length === 0)
+  return (
+    isAbout(unnamed, PODS, ['CREATE']) &&
+    !isAbout(excludeResourceRules, PODS, ['CREATE']) &&
+    !selectsObjects(base) &&
+    base.matchConditions.every(({ expression }) =>
+      holdsForPods(expression.ast, variants.length > 0),
+    )
+  )
+}
+
+function selectsObjects({ matchConstraints }: CompiledPolicy): boolean {
+  const { matchLabels = {}, matchExpressions = [] } = matchConstraints.objectSelector ?? {}
+  return Object.keys(matchLabels).length + matchExpressions.length > 0
+}
+
+const SHARED = ['request.namespace.', 'object.metadata.namespace.']
+/** Autogen has a condition read these from the template. */
+const FROM_TEMPLATE = ['object.spec.', 'object.metadata.labels.', 'object.metadata.annotations.']
+
+/** True for a condition that reads only what a workload and its Pods have in common, or holds on every creation. */
+function holdsForPods(ast: Node, isGenerated: boolean): boolean {
+  if (holdsOnCreation(ast)) return true
+  const common = isGenerated ? [...SHARED, ...FROM_TEMPLATE] : SHARED
+  return ['object', 'oldObject', 'request', 'authorizer']
+    .flatMap((root) => [...chainsOf(ast, root), ...chainsOf(ast, `.${root}`)])
+    .map(({ root, steps }) => `${[root, ...steps.map(({ key }) => key)].join('.')}.`)
+    .every((path) => common.some((start) => path.startsWith(start)))
+}
+
+/** `oldObject == null || …` */
+function holdsOnCreation(node: Node): boolean {
+  if (node.k !== 'call') return false
+  if (node.fn === '_||_') return node.args.some(holdsOnCreation)
+  return (
+    node.fn === '_==_' &&
+    node.args.some((arg) => arg.k === 'ident' && arg.name === 'oldObject') &&
+    node.args.some((arg) => arg.k === 'const' && 'null' in arg.value)
+  )
+}

@@ -1,0 +1,37 @@
+import type { ResourceRule } from '../policy/types.ts'
+
+/** A built-in resource that is a Pod or makes Pods. */
+export interface Workload {
+  group: string
+  resource: string
+}
+
+export const PODS: Workload = { group: '', resource: 'pods' }
+
+/** What has a template that a controller makes Pods of. */
+export const CONTROLLERS: readonly Workload[] = [
+  { group: '', resource: 'replicationcontrollers' },
+  ...['daemonsets', 'deployments', 'replicasets', 'statefulsets'].map((resource) => ({
+    group: 'apps',
+    resource,
+  })),
+  ...['cronjobs', 'jobs'].map((resource) => ({ group: 'batch', resource })),
+]
+
+/** True when one of the rules is about the workload itself, in one of these operations. */
+export function isAbout(
+  rules: readonly ResourceRule[],
+  { group, resource }: Workload,
+  operations: readonly string[] = ['CREATE', 'UPDATE'],
+): boolean {
+  const has = (list: readonly string[], ...wanted: string[]) =>
+    list.some((each) => each === '*' || wanted.includes(each))
+  return rules.some(
+    (rule) =>
+      rule.scope !== 'Cluster' &&
+      has(rule.apiGroups, group) &&
+      has(rule.apiVersions, 'v1') &&
+      has(rule.operations, ...operations) &&
+      has(rule.resources, resource, `${resource}/*`, '*/*'),
+  )
+}
