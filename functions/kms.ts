@@ -128,16 +128,15 @@ class AwsKms implements KmsPort {
     })
   }
 
-  #run<T>({ operation, key, signal, send }: Call<T>): Promise<T> {
+  async #run<T>({ operation, key, signal, send }: Call<T>): Promise<T> {
+    // Before the call's own time starts: a cold function with little CPU would blame KMS for its loading.
+    const sdk = await import('@aws-sdk/client-kms')
     return callKms({
       doing: `KMS ${operation} of ${key.keyId} in ${key.region}`,
       signal,
       timeoutMs: this.#options.callTimeoutMs ?? KMS_CALL_TIMEOUT_MS,
       describe: describeKmsError,
-      send: async (either) => {
-        const sdk = await import('@aws-sdk/client-kms')
-        return send(this.#clientFor(sdk, key), sdk, either)
-      },
+      send: async (either) => send(this.#clientFor(sdk, key), sdk, either),
     })
   }
 
