@@ -6,8 +6,9 @@ import type { Finding } from './evaluation.ts'
 import type { HandOver } from './hand-over.ts'
 import type { Inquiry } from './inquiry.ts'
 import type { EngineOptions } from './isolate.ts'
-import { outage } from './outage.ts'
+import { NO_SEALING_KEY, outage } from './outage.ts'
 import type { PinningFailure } from './pinning.ts'
+import { publicFault } from './reporting.ts'
 import type { EngineCall } from './types.ts'
 
 /** The findings of the mutate phase: where a policy has no digest to go by, the reason is why there is none. */
@@ -66,7 +67,7 @@ export async function explain(
       return {
         ...finding,
         status: 'error',
-        message: `the key service is ${unsealed}: ${finding.message}`,
+        message: unsealed,
       }
     }),
   )
@@ -79,19 +80,20 @@ function isForWantOfMutate({ status, isUnpinned, isMissing, learned = [] }: Find
   )
 }
 
-/** `unavailable: …` where there is no key to open a seal with, or to make one. */
+/** Why there was no key to open a seal with, or to make one. Anybody can write a record that has no seal, so nothing of it is repeated. */
 async function whyUnsealed({
+  request,
   handOver: { use },
   options,
   call,
 }: Circumstances): Promise<string | undefined> {
-  if (use !== 'absent') return use.startsWith('unavailable') ? use : undefined
+  if (use.startsWith('unavailable')) return `the key service is ${use}`
+  if (!annotationOf(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY)) return undefined
   try {
     await options.keyRing?.current(options.now(), call.signal)
-    return undefined
+    return NO_SEALING_KEY
   } catch (thrown) {
-    const { code, message } = toAdmissionError(thrown, 'sealing outcomes')
-    return code === 'INTERNAL' ? undefined : `unavailable: ${message}`
+    return `${NO_SEALING_KEY}: ${publicFault(toAdmissionError(thrown, 'sealing')).message}`
   }
 }
 

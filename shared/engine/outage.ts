@@ -1,6 +1,9 @@
 import type { AdmissionError } from '../errors.ts'
 import { apiHost, parseReference } from '../image/reference.ts'
 
+/** What the record says of each policy where validate takes nothing without a seal, and there was no key to make one. */
+export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase could not seal'
+
 /**
  * Who does not answer, for the beginning of a message about an image; empty for any other fault. Events of controllers and narrow terminals show
  * the beginning only, and it has to say who can mend it.

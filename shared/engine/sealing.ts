@@ -13,6 +13,8 @@ import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import type { Asked, CallLedger, Settled } from './calls.ts'
 import type { Finding } from './evaluation.ts'
 import type { HandOver } from './hand-over.ts'
+import type { EngineOptions } from './isolate.ts'
+import { NO_SEALING_KEY } from './outage.ts'
 import { ruleOf } from './reporting.ts'
 import type { EngineCall } from './types.ts'
 
@@ -24,7 +26,7 @@ export interface SealingOptions {
   /** What came in, and may be kept as it is. */
   handOver: HandOver
   keyRing?: KeyRing
-  outcomes: { lifetimeMs: number }
+  outcomes: EngineOptions['outcomes']
   now: () => number
 }
 
@@ -77,7 +79,15 @@ export async function sealFindings(
     })
     return { annotations: seal === undefined ? { outcomes } : { outcomes, seal } }
   } catch (thrown) {
-    return { annotations: { outcomes }, fault: toAdmissionError(thrown, 'sealing outcomes') }
+    const fault = toAdmissionError(thrown, 'sealing outcomes')
+    if (fault.code === 'SEAL_KEY_UNAVAILABLE' && options.outcomes.onMissing === 'deny') {
+      for (const each of evaluated)
+        records.set(
+          each.prepared.policy.name,
+          record({ ...each, status: 'error', message: NO_SEALING_KEY }),
+        )
+    }
+    return { annotations: { outcomes: formatOutcomes(records) }, fault }
   }
 }
 

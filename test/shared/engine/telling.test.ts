@@ -61,9 +61,9 @@ describe('under the strict contract', () => {
 })
 
 describe('where no seal can say why', () => {
-  const keyless = () => ({
+  const sealingWith = (kms: typeof NO_KMS) => ({
     keyRing: kmsKeyRing({
-      kms: NO_KMS,
+      kms,
       key: { keyId: 'alias/seal', region: 'eu-central-1' },
       hash: nodeHash,
     }),
@@ -90,16 +90,25 @@ describe('where no seal can say why', () => {
 
   test('the registry is named although the sealing key is down as well', async () => {
     world.registry.faults.add({ kind: 'down' })
-    const engine = await world.engine([policyText(world.keys)], keyless())
+    const engine = await world.engine([policyText(world.keys)], sealingWith(NO_KMS))
     const { validated } = await admit(engine, podWith([signed.tagged]))
     expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable: /)
   })
 
-  test('the strict contract names the key service that kept the seal from being made', async () => {
-    const engine = await world.engine([policyText(world.keys)], { ...STRICT, ...keyless() })
-    const { validated } = await admit(engine, podWith([signed.tagged]))
-    expect(said(validated)).toMatch(/^Policy signed error: the key service is unavailable: /)
-  })
+  test.each([[['mutate']], [['validate']], [['mutate', 'validate']]])(
+    'the strict contract names the key service that %j could not reach',
+    async (cutOff) => {
+      const kms = { ...NO_KMS, generateMac: async () => new Uint8Array(32) }
+      const engine = (phase: string) =>
+        world.engine([policyText(world.keys)], {
+          ...STRICT,
+          ...sealingWith(cutOff.includes(phase) ? NO_KMS : kms),
+        })
+      const { final } = await admit(await engine('mutate'), podWith([signed.tagged]))
+      const validated = await (await engine('validate')).validate(requestFor(final), callFor())
+      expect(said(validated)).toMatch(/^Policy signed error: the key service is unavailable: /)
+    },
+  )
 })
 
 test('a policy that denies and warns is heard twice', async () => {
