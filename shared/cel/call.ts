@@ -42,10 +42,27 @@ export function isAlternative(fn: string): fn is 'or' | 'orValue' {
   return fn === 'or' || fn === 'orValue'
 }
 
-/** True for what the planner has steps of its own for, and no library: operators (`_+_`, `@in`) and a few functions. */
+/** The planner's own beside `UNARY` and `BINARY`. A name does not tell: `@sortByAssociatedKeys` is a function of a library. */
+const OPERATORS = [
+  '_&&_',
+  '_||_',
+  '_?_:_',
+  '_==_',
+  '_!=_',
+  '_[_]',
+  '_[?_]',
+  '_?._',
+  '@not_strictly_false',
+]
+
+/** True for what the planner has steps of its own for, and so no library has. */
 export function isBuiltIn(fn: string): boolean {
-  const isOperator = !/^[A-Za-z]/.test(fn)
-  return isOperator || Object.hasOwn(UNARY, fn) || Object.hasOwn(BINARY, fn) || isAlternative(fn)
+  return (
+    OPERATORS.includes(fn) ||
+    Object.hasOwn(UNARY, fn) ||
+    Object.hasOwn(BINARY, fn) ||
+    isAlternative(fn)
+  )
 }
 
 /** A call of a function of one argument: an error in it is the result, and the call is paid for all the same. */

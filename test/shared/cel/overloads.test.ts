@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { BINARY, UNARY } from '#shared/cel/call.ts'
+import { isBuiltIn } from '#shared/cel/call.ts'
 import { createEnvironment } from '#shared/cel/environment.ts'
 import type { Library } from '#shared/cel/implementation.ts'
 import { kubernetesLibrary, kyvernoLibrary, specLibrary } from '#shared/cel/libraries.ts'
@@ -13,14 +13,6 @@ const LIBRARIES: Readonly<Record<Profile, Library>> = {
   kyverno: kyvernoLibrary,
   spec: specLibrary,
 }
-
-/** Functions the planner has steps of its own for, whatever the overload. */
-const PLANNED: ReadonlySet<string> = new Set([
-  ...Object.keys(UNARY),
-  ...Object.keys(BINARY),
-  ...['_?_:_', '_&&_', '_||_', '@not_strictly_false', '_==_', '_!=_'],
-  ...['_[_]', '_?._', '_[?_]', 'or', 'orValue'],
-])
 
 /** Implementations that only other profiles, or no profile, may call; they are shared. */
 const ELSEWHERE: Readonly<Record<Profile, readonly string[]>> = {
@@ -56,9 +48,9 @@ describe.each<Profile>(['kubernetes', 'kyverno', 'spec'])('in the %s profile', (
   const declared = declaredIn(profile)
   const library = LIBRARIES[profile]
 
-  test('every overload that is declared has an implementation', () => {
+  test('every overload that is declared is either built into the planner or in the library', () => {
     const missing = [...declared].filter(
-      ([id, { name }]) => !PLANNED.has(name) && !Object.hasOwn(library, id),
+      ([id, { name }]) => isBuiltIn(name) === Object.hasOwn(library, id),
     )
     expect(missing).toEqual([])
   })

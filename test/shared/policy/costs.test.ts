@@ -17,6 +17,7 @@ test('what is called without another library costs the same by both tables', () 
 test.each([
   ['nothing more', "images.containers.all(image, image.contains('a'))", undefined],
   ['sets', 'sets.contains(images.containers, [])', kubernetesCosts],
+  ['sortBy', 'images.containers.sortBy(image, image) == []', kubernetesCosts],
   ['quantities', "isQuantity('1Gi')", kubernetesCosts],
 ])('a policy that calls %s is charged as the API server charges', async (_, expression, costs) => {
   const policy = await compiledPolicy({ validations: [{ expression }] })
