@@ -20,15 +20,13 @@ export async function mergeStart(
   const names = new Map(Object.keys(outputs).map((file) => [path.basename(file), file]))
   const start = startOf(outputs, names.get('index.mjs') ?? '')
   const text = new Map(files.map((file) => [path.basename(file.path), file.text]))
-  const exports = [...start].flatMap((name, index) =>
-    name === 'index.mjs'
-      ? []
-      : (outputs[names.get(name) ?? '']?.exports ?? []).map((exported) => ({
-          name,
-          exported,
-          merged: `start${index}_${exported}`,
-        })),
-  )
+  const exports = [...start]
+    .filter((name) => name !== 'index.mjs')
+    .flatMap((name) =>
+      (outputs[names.get(name) ?? '']?.exports ?? []).map((exported) => ({ name, exported })),
+    )
+    // There are hundreds, and a minifier leaves the names of exports alone.
+    .map((each, index) => ({ ...each, merged: `_${index.toString(36)}` }))
   const entry = [
     "export * from './index.mjs'",
     ...exports.map(
