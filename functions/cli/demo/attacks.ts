@@ -106,11 +106,12 @@ export const ATTACKS: readonly Scenario[] = [
     title: 'A seal replayed after its lifetime does not count',
     async run(stage) {
       const { object, image } = await withdrawnPod(stage, 'replay-expired')
-      stage.clock.shift(PAST_ITS_LIFETIME_MS)
-      const admission = await stage.create(object, BARE)
-      stage.clock.shift(-PAST_ITS_LIFETIME_MS)
+      const admission = await stage.create(
+        await stage.backdated(object, PAST_ITS_LIFETIME_MS),
+        BARE,
+      )
       const sent =
-        'an admitted Pod once more, 130 seconds later; its signature was withdrawn meanwhile'
+        'a Pod with a genuine seal of 130 seconds ago; its signature was withdrawn meanwhile'
       const checks = [denied(admission, unsigned(image)), sealRefused(admission)]
       return [{ sent, admission, checks }]
     },

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { parseConfig } from '#functions/config.ts'
 import { createDeployment } from '#functions/create-deployment.ts'
-import { type Deployment, formatDeployment, parseDeployment } from '#functions/deployment.ts'
+import type { Deployment } from '#functions/deployment.ts'
 import { toFault } from '#functions/files.ts'
 import { ISSUER, type LocalSigstore, SUBJECT } from '#functions/local/sigstore/authority.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -32,7 +32,7 @@ export interface Surroundings {
 }
 
 /**
- * The deployment the demo's functions run: policies and config, loaded, checked, and taken through the text that bundles hold. The
+ * The deployment the demo's functions run: policies and config, loaded and checked. The
  * policy is the one that ships, with its key reference pointed at the local KMS.
  */
 export async function demoDeployment(surroundings: Surroundings): Promise<Deployment> {
@@ -61,7 +61,7 @@ export async function demoDeployment(surroundings: Surroundings): Promise<Deploy
     throw new AdmissionError('POLICY_INVALID', `${POLICY_FILE} does not load`, { faults })
   }
   const config = await demoConfig(surroundings, host)
-  return parseDeployment(formatDeployment(await createDeployment(config, loaded.policies)))
+  return createDeployment(config, loaded.policies)
 }
 
 function variant(text: string, name: PolicyName, action: 'Deny' | 'Audit' | 'Warn'): string {
@@ -100,6 +100,8 @@ async function demoConfig({ registryHost, kms, tokens }: Surroundings, kmsHost: 
     outcomes: { key: { kms: `awskms://${kmsHost}/${SEAL_KEY}` } },
     kms: { region: kms.region, endpoints: [kms.url] },
     registries: { plainHttp: [registryHost] },
+    // Nobody reads them, and they would still be written after the last answer.
+    events: { log: false },
     clusters,
   })
 }

@@ -1,14 +1,23 @@
-import type { App } from '#functions/app.ts'
-import { trustingFetch } from '#functions/cluster/https.ts'
+import { randomUUID } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { cp, mkdtemp } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
 import type { Deployment } from '#functions/deployment.ts'
-import { nodeHash } from '#functions/hash-node.ts'
-import { createImageReviewApp } from '#functions/image-review.ts'
+import type { LambdaHandler } from '#functions/lambda.ts'
 import type { DevCertificates } from '#functions/local/tls.ts'
-import { createMutateApp } from '#functions/mutate.ts'
 import { startNodeServer } from '#functions/node.ts'
-import type { Platform } from '#functions/ports.ts'
-import { createValidateApp } from '#functions/validate.ts'
-import { MAX_BODY_BYTES } from '#shared/limits.ts'
+import { type BundleName, bundleFunctions } from '../bundle.ts'
+import { functionUrl } from './function-url.ts'
+import { type LambdaProcess, lendProcess } from './lambda-process.ts'
+
+/** The Lambda bundles of a deployment, as `countersign build` writes them. */
+export interface BuiltFunctions {
+  /** Starts all of them with nothing in memory. */
+  start(): Promise<RunningFunctions>
+  remove(): void
+}
 
 /** The functions, each with a memory of its own, behind TLS. */
 export interface RunningFunctions {
@@ -21,33 +30,68 @@ export interface RunningFunctions {
   close(): Promise<void>
 }
 
-/** Starts all of them with nothing in memory. */
-export async function startFunctions(
+const NAMES: readonly BundleName[] = ['lambda/mutate', 'lambda/validate', 'lambda/image-review']
+
+/** Builds into a temporary folder. Until that is removed, `env` is set in this process. */
+export async function buildFunctions(
   deployment: Deployment,
-  options: { certificates: DevCertificates; env: Platform['env']; now: () => number },
-): Promise<RunningFunctions> {
-  const records = new Map<unknown, Readonly<Record<string, unknown>>>()
-  const platform: Platform = {
-    env: options.env,
-    now: options.now,
-    log: (record) => records.set(record.uid, record),
-    hash: nodeHash,
-    trustingFetch,
-    maxBodyBytes: MAX_BODY_BYTES,
+  { certificates, env }: { certificates: DevCertificates; env: NodeJS.ProcessEnv },
+): Promise<BuiltFunctions> {
+  const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-demo-'))
+  const lent = lendProcess(env)
+  const remove = () => {
+    process.off('exit', remove)
+    lent.restore()
+    rmSync(outDir, { recursive: true, force: true })
   }
-  const serve = (app: App) => startNodeServer({ app, tls: options.certificates, host: '127.0.0.1' })
+  // A reader that stops early, as `| head` does, ends the process at once.
+  process.once('exit', remove)
+  try {
+    await bundleFunctions({ deployment, outDir, names: NAMES })
+  } catch (thrown) {
+    remove()
+    throw thrown
+  }
+  return { start: () => startFunctions(outDir, lent, certificates), remove }
+}
+
+async function startFunctions(
+  outDir: string,
+  lent: LambdaProcess,
+  tls: DevCertificates,
+): Promise<RunningFunctions> {
+  const lines: string[] = []
+  const serve = async (name: BundleName) => {
+    const run = <T>(work: () => T) => lent.run((line) => lines.push(line), work)
+    const handler = await run(() => freshHandler(path.join(outDir, name)))
+    const app = functionUrl((event) => run(() => handler(event, {})))
+    return startNodeServer({ app, tls, host: '127.0.0.1' })
+  }
   const [mutate, validate, imageReview] = await Promise.all([
-    serve(createMutateApp(deployment, platform)),
-    serve(createValidateApp(deployment, platform)),
-    serve(createImageReviewApp(deployment, platform)),
+    serve('lambda/mutate'),
+    serve('lambda/validate'),
+    serve('lambda/image-review'),
   ])
   return {
     mutate: `https://127.0.0.1:${mutate.port}`,
     validate: `https://127.0.0.1:${validate.port}`,
     imageReview: `https://127.0.0.1:${imageReview.port}`,
-    record: (uid) => records.get(uid),
+    record: (uid) =>
+      lines
+        .map((line): Record<string, unknown> => JSON.parse(line))
+        .findLast((each) => each.uid === uid),
     close: async () => {
       await Promise.all([mutate.close(), validate.close(), imageReview.close()])
     },
   }
+}
+
+/** Node loads a file once, so a function that remembers nothing is loaded from a copy. */
+async function freshHandler(bundle: string): Promise<LambdaHandler> {
+  const copy = `${bundle}-${randomUUID()}`
+  await cp(bundle, copy, { recursive: true })
+  const loaded: { handler: LambdaHandler } = await import(
+    pathToFileURL(path.join(copy, 'index.mjs')).href
+  )
+  return loaded.handler
 }

@@ -1,3 +1,4 @@
+import { nodeHash } from '#functions/hash-node.ts'
 import { type Admission, createApiServer, type OtherWebhook } from '#functions/local/apiserver.ts'
 import { type KmsEmulator, startKms } from '#functions/local/kms.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry.ts'
@@ -5,9 +6,12 @@ import { kmsSigner } from '#functions/local/signer.ts'
 import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import type { Webhook } from '#functions/local/webhook.ts'
+import { kmsFrom } from '#functions/ports.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import type { JsonValue } from '#shared/json.ts'
+import { kmsKeyRing } from '#shared/outcome/keyring.ts'
 import { newToken } from '../token.ts'
+import { backdated } from './backdate.ts'
 import {
   type ClusterName,
   demoDeployment,
@@ -15,7 +19,7 @@ import {
   RELEASE_KEY,
   SEAL_KEY,
 } from './deployment.ts'
-import { type RunningFunctions, startFunctions } from './functions.ts'
+import { buildFunctions, type RunningFunctions } from './functions.ts'
 import { createImages, type DemoImage, type Signature } from './images.ts'
 import { POLICY_FILE } from './policy.ts'
 
@@ -41,8 +45,8 @@ export interface Stage {
   readonly description: readonly string[]
   readonly registry: LocalRegistry
   readonly kms: KmsEmulator
-  /** The clock of functions and API server. */
-  readonly clock: { shift(ms: number): void }
+  /** An admitted Pod as it would be had it been admitted so many milliseconds earlier. */
+  backdated(object: JsonObject, ms: number): Promise<JsonObject>
   image(name: string, by: Signature): Promise<DemoImage>
   /** Attaches what the release workflow attests about an image. */
   attest(image: DemoImage, predicateType: string, predicate: JsonValue): Promise<void>
@@ -60,7 +64,11 @@ export const VALIDATING = 'validate.countersign.dev'
 
 /** The local KMS wants requests to be signed, and does not care by whom. */
 const CREDENTIALS = { accessKeyId: 'DEMO', secretAccessKey: 'demo' }
-const ENV = { AWS_ACCESS_KEY_ID: 'DEMO', AWS_SECRET_ACCESS_KEY: 'demo' }
+const ENV = {
+  AWS_ACCESS_KEY_ID: 'DEMO',
+  AWS_SECRET_ACCESS_KEY: 'demo',
+  AWS_SESSION_TOKEN: undefined,
+}
 
 /** Starts registry, KMS, keys and functions. */
 export async function openStage(): Promise<Stage> {
@@ -97,16 +105,16 @@ async function openOn(
   const tokens = { 'prod-eu': newToken(), 'prod-us': newToken() }
   const deployment = await demoDeployment({ registryHost: registry.host, kms, sigstore, tokens })
   const certificates = await createDevCertificates({ hosts: ['127.0.0.1'] })
-  let offsetMs = 0
-  const now = () => Date.now() + offsetMs
-  const start = () => startFunctions(deployment, { certificates, env: ENV, now })
-  const warm = await start()
+  const key = { keyId: SEAL_KEY, region, endpoint }
+  const ring = kmsKeyRing({ kms: kmsFrom({ env: ENV }), key, hash: nodeHash })
+  const built = await buildFunctions(deployment, { certificates, env: ENV })
+  const warm = await built.start()
   const meter = () => ({ registry: registry.requests.length, KMS: total(kms.calls) })
 
   async function create(object: JsonObject, route: Route = {}): Promise<Staged> {
-    const functions = route.cold ? await start() : warm
+    const functions = route.cold ? await built.start() : warm
     const webhooks = webhooksOf(functions, tokens[route.cluster ?? 'prod-eu'], route)
-    const server = createApiServer({ ca: certificates.ca, ...webhooks, now, meter })
+    const server = createApiServer({ ca: certificates.ca, ...webhooks, now: Date.now, meter })
     try {
       const later = route.later ?? []
       const admission = await server.admit({ operation: 'CREATE', object }, { later })
@@ -121,17 +129,14 @@ async function openOn(
     description: describe(registry, kms, warm),
     registry,
     kms,
-    clock: {
-      shift(ms) {
-        offsetMs += ms
-      },
-    },
+    backdated: (object, ms) => backdated(object, ms, ring),
     image: images.push,
     attest: images.attest,
     withdraw: images.withdraw,
     create,
     async close() {
       await warm.close()
+      built.remove()
       await closeServices()
     },
   }
@@ -177,7 +182,7 @@ function describe(
     `KMS        ${kms.url}, ${RELEASE_KEY} signs, ${SEAL_KEY} seals`,
     'Sigstore   certificate authority, logs and timestamps in this process',
     `functions  ${functions.mutate} mutate, ${functions.validate} validate,`,
-    `           ${functions.imageReview} image-review`,
+    `           ${functions.imageReview} image-review: Lambda bundles, built just now`,
     `policy     ${POLICY_FILE}, its key reference pointed at this KMS`,
   ]
 }
