@@ -1,23 +1,33 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
 import { Log, LogLevel, Miniflare } from 'miniflare'
 
 /** A Worker in workerd behind a real socket. */
 export interface LocalWorker {
   url: string
+  /** Lines it has logged. */
+  lines: readonly string[]
   /** Stores an object in a bucket that is bound to it. */
   put(bucket: string, key: string, content: string): Promise<void>
   close(): Promise<void>
+}
+
+export interface WorkerOptions {
+  /** What Cloudflare says of every connection. */
+  cf?: Record<string, unknown> | false
+  /** Buckets of R2, by the names of their bindings. */
+  r2Buckets?: string[]
+  /** `host:port` of a plain HTTP server that gets every request the Worker makes. */
+  outside?: string
 }
 
 /** Runs a built Worker, every module of its folder, with these bindings. */
 export async function startWorker(
   entry: string,
   bindings: Record<string, string> = {},
-  /** What Cloudflare says of every connection. */
-  cf: Record<string, unknown> | false = false,
-  /** Buckets of R2, by the names of their bindings. */
-  r2Buckets: string[] = [],
+  { cf = false, r2Buckets = [], outside }: WorkerOptions = {},
 ): Promise<LocalWorker> {
   const folder = path.dirname(entry)
   const names = (await readdir(folder)).filter((name) => name.endsWith('.mjs'))
@@ -30,6 +40,7 @@ export async function startWorker(
       contents: await readFile(path.join(folder, name), 'utf8'),
     })),
   )
+  const lines: string[] = []
   const miniflare = new Miniflare({
     modulesRoot: folder,
     modules,
@@ -40,11 +51,15 @@ export async function startWorker(
     port: 0,
     cf,
     log: new Log(LogLevel.NONE),
-    handleRuntimeStdio: () => undefined,
+    ...(outside !== undefined && { outboundService: { external: { address: outside, http: {} } } }),
+    handleRuntimeStdio: (...streams: Readable[]) => {
+      for (const input of streams) createInterface({ input }).on('line', (line) => lines.push(line))
+    },
   })
   const url = await miniflare.ready
   return {
     url: url.origin,
+    lines,
     put: async (bucket, key, content) => {
       // Miniflare's types of it need those of Cloudflare, which nothing else here does.
       const bound = (await miniflare.getR2Bucket(bucket)) as unknown as {

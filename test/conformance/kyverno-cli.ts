@@ -34,21 +34,24 @@ export async function runKyvernoCli(casesDir: string): Promise<SuiteResult> {
   const work = mkdtempSync(path.join(tmpdir(), 'countersign-kyverno-'))
   const tally = new Tally(KYVERNO_DEVIATIONS)
   try {
-    cpSync(path.join(casesDir, 'kyverno', 'cli'), work, { recursive: true })
-    complete(work)
-    for (const file of filesIn(work)) {
-      writeFileSync(file, material.substitute(readFileSync(file, 'utf8')))
-    }
-    for (const file of filesIn(work).filter((name) =>
-      path.basename(name).startsWith('kyverno-test'),
-    )) {
-      record(tally, path.relative(work, file), await run(file, material))
+    for (const file of layOutCliCases(casesDir, work, material)) {
+      record(tally, path.relative(work, file), await runCliCase(file, material))
     }
   } finally {
     await material.close()
     rmSync(work, { recursive: true })
   }
   return tally.result()
+}
+
+/** Copies the cases into a folder, complete and with the material of this run in them; gives their test files. */
+export function layOutCliCases(casesDir: string, work: string, material: Material): string[] {
+  cpSync(path.join(casesDir, 'kyverno', 'cli'), work, { recursive: true })
+  complete(work)
+  for (const file of filesIn(work)) {
+    writeFileSync(file, material.substitute(readFileSync(file, 'utf8')))
+  }
+  return filesIn(work).filter((name) => path.basename(name).startsWith('kyverno-test'))
 }
 
 function filesIn(dir: string): string[] {
@@ -97,7 +100,11 @@ spec:
 `
 }
 
-async function run(file: string, { registries, trustedRoot }: Material): Promise<Ran> {
+/** One test file as `countersign test` runs it. */
+export async function runCliCase(
+  file: string,
+  { registries, trustedRoot }: Material,
+): Promise<Ran> {
   const now = () => NOW
   return runTest(file, {
     load: { trustedRoot: () => trustedRoot },

@@ -1,11 +1,12 @@
 import type { Signer } from '#functions/local/signer.ts'
 import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
-import { type Minted, mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { type Minted, mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries, type Registries } from '#test/fakes/registries.ts'
+import { SOURCES } from '#test/fakes/runtime.ts'
 
 /** When everything is signed and reviewed, epoch milliseconds. */
-export const NOW = Date.parse('2026-03-01T12:00:00Z')
+export const NOW = SOURCES.now()
 
 const SUBJECT =
   'https://github.com/kyverno/test-images/.github/workflows/cosign.yml@refs/heads/main'
@@ -29,8 +30,8 @@ export interface Material {
 
 export async function createMaterial(): Promise<Material> {
   const registries = createRegistries()
-  const root = mintRoot()
-  const chain: readonly Minted[] = [mint({ issuer: root }), root]
+  const root = mintRoot({ validity: UNTIL_TOMORROW })
+  const chain: readonly Minted[] = [mint({ issuer: root, validity: UNTIL_TOMORROW }), root]
   const sigstore = new LocalSigstore(Math.floor(NOW / 1000))
   const builder = workflow(sigstore, SUBJECT, ISSUER)
   const digests = await publishAll(registries, chain, builder)

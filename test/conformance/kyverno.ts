@@ -6,9 +6,10 @@ import { autogenStatus } from '#shared/policy/autogen-status.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
-import { createMaterial, type Material, NOW } from '#test/conformance/kyverno-material.ts'
+import { createMaterial, type Material } from '#test/conformance/kyverno-material.ts'
 import { difference } from '#test/conformance/kyverno-subset.ts'
 import { type Cluster, createCluster, inNamespace } from '#test/fakes/cluster.ts'
+import { type Runtime, SOURCES } from '#test/fakes/runtime.ts'
 
 /** The namespace chainsaw would run a test in. */
 const NAMESPACE = 'chainsaw'
@@ -21,7 +22,11 @@ export async function runKyvernoChainsaw(casesDir: string): Promise<SuiteResult>
   const material = await createMaterial()
   try {
     for (const folder of foldersWith(dir, 'chainsaw-test.yaml')) {
-      const replay = new Replay(path.join(dir, folder), folder, material, tally)
+      const replay = new Replay(path.join(dir, folder), folder, {
+        material,
+        tally,
+        runtime: SOURCES,
+      })
       await replay.run()
     }
   } finally {
@@ -39,19 +44,27 @@ export function foldersWith(dir: string, file: string): string[] {
     .sort()
 }
 
+interface ReplayOptions {
+  material: Material
+  tally: Tally
+  runtime: Runtime
+}
+
 /** One test folder. */
-class Replay {
+export class Replay {
   readonly #dir: string
   readonly #name: string
   readonly #material: Material
   readonly #tally: Tally
+  readonly #runtime: Runtime
   readonly #files: { name: string; text: string }[] = []
   #existing: JsonObject[] = []
   /** Undefined until something is created under the policies there are. */
   #cluster: Cluster | undefined
   #refused = false
 
-  constructor(dir: string, name: string, material: Material, tally: Tally) {
+  constructor(dir: string, name: string, { material, tally, runtime }: ReplayOptions) {
+    this.#runtime = runtime
     this.#dir = dir
     this.#name = name
     this.#material = material
@@ -90,7 +103,7 @@ class Replay {
       }
       const asserted = at(action, 'assert')
       if (asserted !== undefined) {
-        for (const object of this.#objects(asserted)) this.#assert(id, object)
+        for (const object of this.#objects(asserted)) await this.#assert(id, object)
       }
       if (at(action, 'delete') !== undefined) this.#delete(at(action, 'delete', 'ref'))
       const said = textAt(action, 'script', 'check', '(trim_space($stderr))')
@@ -139,7 +152,7 @@ class Replay {
       existing: stored,
       fetch: this.#material.registries.fetch,
       trustedRoot: this.#material.trustedRoot,
-      now: () => NOW,
+      runtime: this.#runtime,
     })
     this.#existing = [...stored]
     this.#refused = made.faults.length > 0
@@ -152,7 +165,7 @@ class Replay {
     )
   }
 
-  #assert(id: string, expected: JsonObject): void {
+  async #assert(id: string, expected: JsonObject): Promise<void> {
     const kind = textAt(expected, 'kind')
     const name = `${id}: assert ${kind} ${textAt(expected, 'metadata', 'name') ?? textAt(expected, 'scope', 'name')}`
     if (at(expected, 'status', 'autogen') !== undefined) {
@@ -169,7 +182,9 @@ class Replay {
         ...report,
         ...(owners !== undefined && { metadata: { ownerReferences: owners } }),
       }
-      this.#compare(name, wanted, this.#cluster?.reports() ?? [])
+      const isWanted = (each: JsonObject) => difference(wanted, each) === undefined
+      const reports = await this.#cluster?.reports((some) => some.some(isWanted))
+      this.#compare(name, wanted, reports ?? [])
     } else if (
       NOT_HERE.includes(kind ?? '') ||
       at(expected, 'status') !== undefined ||
@@ -213,7 +228,7 @@ class Replay {
       files: [file],
       namespace: NAMESPACE,
       fetch: this.#material.registries.fetch,
-      now: () => NOW,
+      runtime: this.#runtime,
       trustedRoot: this.#material.trustedRoot,
     })
     const told = faults.map(({ path: where, message }) => `${where}: ${message}`).join(', ')

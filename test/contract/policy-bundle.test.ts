@@ -178,7 +178,7 @@ describe('other places and keys', () => {
   test('a Worker reads R2, with a key in KMS', async () => {
     const config = inKms({ r2: { binding: 'POLICIES', key: 'bundles/prod.json' } })
     const served = await serve(await deploymentOf([forbids('built')], config))
-    const worker = await startWorker(served.bundles.worker, ENV, false, ['POLICIES'])
+    const worker = await startWorker(served.bundles.worker, ENV, { r2Buckets: ['POLICIES'] })
     try {
       expect(await ask(worker.url, 'built')).toBe('Policy tags failed: no built')
       await worker.put(

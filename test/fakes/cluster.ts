@@ -5,23 +5,18 @@ import { clusterOf } from '#functions/cli/test/cluster.ts'
 import { hashOf } from '#functions/cli/token.ts'
 import { parseConfig } from '#functions/config.ts'
 import { createDeployment } from '#functions/create-deployment.ts'
-import { formatDeployment, parseDeployment } from '#functions/deployment.ts'
-import { nodeHash } from '#functions/hash-node.ts'
 import { type Admission, createApiServer } from '#functions/local/apiserver.ts'
+import { RESOURCES } from '#functions/local/cluster-store.ts'
 import type { Submission } from '#functions/local/submission.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
-import { createMutateApp } from '#functions/mutate.ts'
-import { startNodeServer } from '#functions/node.ts'
-import type { Platform } from '#functions/ports.ts'
-import { createValidateApp } from '#functions/validate.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import { isJsonObject } from '#shared/json.ts'
-import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import type { PolicyFile } from '#shared/policy/load.ts'
 import { loadPolicies } from '#shared/policy/load.ts'
 import type { PolicyFault } from '#shared/policy/types.ts'
-import type { FetchPort, LogPort } from '#shared/ports.ts'
+import type { FetchPort } from '#shared/ports.ts'
 import { parseYaml } from '#shared/yaml.ts'
+import type { Functions, Runtime } from './runtime.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const API_SERVER = 'kubernetes.example.com'
@@ -30,6 +25,8 @@ const ENV = { SEAL: Buffer.alloc(32, 7).toString('base64'), KUBERNETES: 'a-token
 export interface ClusterOptions {
   /** Documents of policies and exceptions. */
   files: readonly PolicyFile[]
+  /** Documents of other kinds among them are no fault. */
+  ignoreOtherKinds?: true
   /** Of objects and namespaced documents that name none. */
   namespace: string
   /** What is in the cluster already. */
@@ -38,10 +35,11 @@ export interface ClusterOptions {
   fetch: FetchPort
   /** JSON of the root that stands for Sigstore's public-good instance. */
   trustedRoot?: string
-  /** Epoch milliseconds. */
-  now: () => number
-  /** Names of the webhooks, as denials have them. */
-  webhooks?: { mutating?: string; validating?: string }
+  runtime: Runtime
+  /** Members of the config beside those that every such cluster has. */
+  config?: object
+  /** Names of the webhooks, as denials have them, and the one policy that they ask about in the place of all. */
+  webhooks?: { mutating?: string; validating?: string; policy?: string }
 }
 
 /** A cluster as its users see it: what they create goes through both functions, and is there afterwards if it was admitted. */
@@ -49,8 +47,8 @@ export interface Cluster {
   create(submission: Submission, webhooks?: ClusterOptions['webhooks']): Promise<Admission>
   /** Objects that are there, those from the beginning first. */
   readonly stored: readonly JsonObject[]
-  /** The reports that the log of the functions amounts to. */
-  reports(): JsonObject[]
+  /** The reports that the log of the functions amounts to, once they are those that the caller waits for or the log is at its end. */
+  reports(areAwaited: (reports: JsonObject[]) => boolean): Promise<JsonObject[]>
   close(): Promise<void>
 }
 
@@ -58,9 +56,11 @@ export interface Cluster {
 export async function createCluster(
   options: ClusterOptions,
 ): Promise<{ cluster: Cluster; faults: [] } | { faults: readonly PolicyFault[] }> {
-  const { fetch, namespace, now, trustedRoot } = options
+  const { fetch, namespace, runtime, trustedRoot } = options
+  const { now } = runtime
   const loaded = await loadPolicies(options.files, {
     defaultNamespace: namespace,
+    ignoreOtherKinds: options.ignoreOtherKinds === true,
     now: now(),
     ...(trustedRoot !== undefined && { trustedRoot: () => trustedRoot }),
   })
@@ -77,33 +77,25 @@ export async function createCluster(
         api: { server: `https://${API_SERVER}`, tokenEnv: 'KUBERNETES' },
       },
     ],
+    ...options.config,
   })
-  // Through the text that bundles hold.
-  const deployment = parseDeployment(
-    formatDeployment(await createDeployment(config, loaded.policies)),
-  )
+  const deployment = await createDeployment(config, loaded.policies)
   const stored = [...(options.existing ?? [])]
-  const lines: string[] = []
-  const platform: Platform = {
-    env: ENV,
-    now,
-    log: (record: Parameters<LogPort>[0]) => lines.push(JSON.stringify(record)),
-    hash: nodeHash,
-    maxBodyBytes: MAX_BODY_BYTES,
-    fetch: async (url, init) =>
-      new URL(url).host === API_SERVER ? answerAsApiServer(stored, url) : fetch(url, init),
-  }
+  const outside: FetchPort = async (url, init) =>
+    new URL(url).host === API_SERVER ? answerAsApiServer(stored, url) : fetch(url, init)
   const tls = await certificates()
-  const [mutate, validate] = await Promise.all(
-    [createMutateApp(deployment, platform), createValidateApp(deployment, platform)].map((app) =>
-      startNodeServer({ app, tls, host: '127.0.0.1' }),
-    ),
-  )
+  // Started with the first request: building takes a while, and many cases only load their policies.
+  let functions: Promise<Functions> | undefined
   const isNamespaced = loaded.policies.some((policy) => policy.namespace !== undefined)
   const scope = isNamespaced ? 'nivpol' : 'ivpol'
-  const webhook = (verb: 'mutate' | 'validate', port: number, name: string) => ({
+  const webhook = (
+    verb: 'mutate' | 'validate',
+    { origins }: Functions,
+    name: string,
+    policy?: string,
+  ) => ({
     name,
-    url: `https://127.0.0.1:${port}/v1/prod/${TOKEN}/${scope}/${verb}`,
+    url: `${origins[verb]}/v1/prod/${TOKEN}/${scope}/${verb}${policy ? `/${policy}` : ''}`,
     timeoutSeconds: 20,
     failurePolicy: 'Fail' as const,
   })
@@ -114,10 +106,11 @@ export async function createCluster(
       async create(submission, webhooks = options.webhooks ?? {}) {
         const { mutating = 'mutate.countersign.dev', validating = 'validate.countersign.dev' } =
           webhooks
+        functions ??= runtime.start(deployment, { env: ENV, fetch: outside, tls })
         const server = createApiServer({
           ca: tls.ca,
-          mutating: webhook('mutate', mutate!.port, mutating),
-          validating: webhook('validate', validate!.port, validating),
+          mutating: webhook('mutate', await functions, mutating, webhooks.policy),
+          validating: webhook('validate', await functions, validating, webhooks.policy),
           now,
         })
         try {
@@ -129,18 +122,21 @@ export async function createCluster(
           server.close()
         }
       },
-      reports() {
-        const fold = new Fold()
-        for (const line of lines) for (const event of eventsIn(line).events) fold.add(event)
-        return [...reportDocuments('policyreport', fold.results())].flatMap((text) =>
-          parseYaml(text).filter(isJsonObject),
-        )
+      async reports(areAwaited) {
+        const lines = await (await functions)?.logged((some) => areAwaited(reportsIn(some)))
+        return reportsIn(lines ?? [])
       },
-      close: async () => {
-        await Promise.all([mutate!.close(), validate!.close()])
-      },
+      close: async () => (await functions)?.close(),
     },
   }
+}
+
+function reportsIn(lines: readonly string[]): JsonObject[] {
+  const fold = new Fold()
+  for (const line of lines) for (const event of eventsIn(line).events) fold.add(event)
+  return [...reportDocuments('policyreport', fold.results())].flatMap((text) =>
+    parseYaml(text).filter(isJsonObject),
+  )
 }
 
 let made: Promise<DevCertificates> | undefined
@@ -161,6 +157,15 @@ export function inNamespace(object: JsonObject, namespace: string): JsonObject {
 /** What an API server that holds these objects answers to a GET. */
 async function answerAsApiServer(stored: readonly JsonObject[], url: string): Promise<Response> {
   const { pathname, searchParams } = new URL(url)
+  const resources = RESOURCES.filter(
+    ({ apiVersion }) => pathname.replace(/^\/apis?\//, '') === apiVersion,
+  )
+  if (resources.length > 0)
+    return Response.json({
+      kind: 'APIResourceList',
+      groupVersion: resources[0]!.apiVersion,
+      resources,
+    })
   const [, group, namespace = '', resource = '', name] =
     /^\/(api\/v1|apis\/[^/]+\/[^/]+)(?:\/namespaces\/([^/]+)(?=\/))?\/([^/]+)(?:\/([^/]+))?$/.exec(
       pathname,

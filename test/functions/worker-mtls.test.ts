@@ -54,7 +54,7 @@ test.each([
   { name: 'that is not there does not', auth: undefined, status: 404 },
 ])('in workerd a client certificate $name', async ({ auth, status }) => {
   const cf = auth === undefined ? false : { tlsClientAuth: auth }
-  const { url, close } = await startWorker(entry, { SEAL: 'A'.repeat(44) }, cf)
+  const { url, close } = await startWorker(entry, { SEAL: 'A'.repeat(44) }, { cf })
   const post = async (cluster: string) => {
     const headers = {
       'content-type': 'application/json',

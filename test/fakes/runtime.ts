@@ -1,0 +1,64 @@
+import { type Deployment, formatDeployment, parseDeployment } from '#functions/deployment.ts'
+import { nodeHash } from '#functions/hash-node.ts'
+import type { DevCertificates } from '#functions/local/tls.ts'
+import { createMutateApp } from '#functions/mutate.ts'
+import { startNodeServer } from '#functions/node.ts'
+import type { Platform } from '#functions/ports.ts'
+import { createValidateApp } from '#functions/validate.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { MAX_BODY_BYTES } from '#shared/limits.ts'
+import type { FetchPort } from '#shared/ports.ts'
+
+/** What functions find around them. */
+export interface Surroundings {
+  env: Record<string, string>
+  /** Answers whatever they ask of other hosts. */
+  fetch: FetchPort
+  tls: DevCertificates
+}
+
+/** Both functions, running behind TLS. */
+export interface Functions {
+  origins: Readonly<Record<Phase, string>>
+  /** Their log, once it is what the caller waits for or no more can be expected: lines may arrive after answers. */
+  logged(isAwaited: (lines: readonly string[]) => boolean): Promise<readonly string[]>
+  close(): Promise<void>
+}
+
+/** A way to run a deployment, so that the same cases are played on the sources and on what is built from them. */
+export interface Runtime {
+  /** The clock of its functions, epoch milliseconds. */
+  now: () => number
+  start(deployment: Deployment, surroundings: Surroundings): Promise<Functions>
+}
+
+/** The modules of the source tree in this process, with a clock that stands still. */
+export const SOURCES: Runtime = {
+  now: () => Date.parse('2026-03-01T12:00:00Z'),
+  async start(given, { env, fetch, tls }) {
+    // Through the text that bundles hold.
+    const deployment = parseDeployment(formatDeployment(given))
+    const lines: string[] = []
+    const platform: Platform = {
+      env,
+      fetch,
+      now: SOURCES.now,
+      log: (record) => lines.push(JSON.stringify(record)),
+      hash: nodeHash,
+      maxBodyBytes: MAX_BODY_BYTES,
+    }
+    const serve = (create: typeof createMutateApp) =>
+      startNodeServer({ app: create(deployment, platform), tls, host: '127.0.0.1' })
+    const [mutate, validate] = await Promise.all([serve(createMutateApp), serve(createValidateApp)])
+    return {
+      origins: {
+        mutate: `https://127.0.0.1:${mutate.port}`,
+        validate: `https://127.0.0.1:${validate.port}`,
+      },
+      logged: async () => lines,
+      close: async () => {
+        await Promise.all([mutate.close(), validate.close()])
+      },
+    }
+  },
+}
