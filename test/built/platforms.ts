@@ -1,0 +1,92 @@
+import { writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import type { BundleName } from '#functions/cli/bundle.ts'
+import { createDevCertificates } from '#functions/local/tls.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import type { Surroundings } from '#test/fakes/runtime.ts'
+import { startLambda } from '#test/lambda.ts'
+import { node24 } from '#test/node24.ts'
+import { startWorker } from '#test/workerd.ts'
+import { startRelay } from './relay.ts'
+
+/** Where bundles are deployed. Whatever they ask of other hosts is answered by the `fetch` of their surroundings. */
+export interface Platform {
+  bundles: readonly BundleName[]
+  /** Runs what a build wrote into this folder. */
+  run(outDir: string, surroundings: Surroundings): Promise<Running>
+}
+
+interface Running {
+  /** Plain HTTP. */
+  urls: Readonly<Record<Phase, string>>
+  lines(): readonly string[]
+  parts: readonly { close(): Promise<void> }[]
+}
+
+/** The names under which tests answer. For a Lambda function any other host has a certificate that is not its own. */
+const HOSTS = [
+  'ghcr.io',
+  'public.ecr.aws',
+  'registry-1.docker.io',
+  'registry.k8s.io',
+  'kms.eu-central-1.amazonaws.com',
+  '*.example.com',
+]
+
+/** The local KMS takes any credentials, and nobody may look for others. */
+const AWS_ENV = {
+  AWS_ACCESS_KEY_ID: 'test',
+  AWS_SECRET_ACCESS_KEY: 'test',
+  AWS_EC2_METADATA_DISABLED: 'true',
+}
+
+let lambdaNode: Promise<string> | undefined
+
+const lambda: Platform = {
+  bundles: ['lambda/mutate', 'lambda/validate'],
+  async run(outDir, surroundings) {
+    lambdaNode ??= node24()
+    const node = await lambdaNode
+    const tls = await createDevCertificates({ hosts: HOSTS })
+    const caFile = path.join(outDir, 'outside.pem')
+    await writeFile(caFile, tls.ca)
+    const outside = await startRelay(surroundings.fetch, tls)
+    const env = {
+      ...AWS_ENV,
+      ...surroundings.env,
+      NODE_EXTRA_CA_CERTS: caFile,
+      NODE_OPTIONS: `--import=${new URL('./reroute.mjs', import.meta.url)}`,
+      OUTSIDE_PORT: String(outside.port),
+    }
+    const start = (phase: Phase) => {
+      const entry = path.join(outDir, 'lambda', phase, 'index.mjs')
+      return startLambda({ entry, frontDoor: 'http-api', node, env })
+    }
+    const [mutate, validate] = await Promise.all([start('mutate'), start('validate')])
+    return {
+      urls: { mutate: mutate.url, validate: validate.url },
+      lines: () => [...mutate.lines, ...validate.lines],
+      parts: [mutate, validate, outside],
+    }
+  },
+}
+
+const workerd: Platform = {
+  bundles: ['worker'],
+  async run(outDir, { env, fetch }) {
+    const outside = await startRelay(fetch)
+    const entry = path.join(outDir, 'worker', 'index.mjs')
+    const worker = await startWorker(
+      entry,
+      { ...AWS_ENV, ...env },
+      { outside: `127.0.0.1:${outside.port}` },
+    )
+    return {
+      urls: { mutate: worker.url, validate: worker.url },
+      lines: () => worker.lines,
+      parts: [worker, outside],
+    }
+  },
+}
+
+export const PLATFORMS = { 'Lambda on Node 24': lambda, 'the Worker in workerd': workerd }

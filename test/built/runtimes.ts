@@ -1,0 +1,57 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { bundleFunctions } from '#functions/cli/bundle.ts'
+import type { Functions, Runtime, Surroundings } from '#test/fakes/runtime.ts'
+import { PLATFORMS, type Platform } from './platforms.ts'
+import { fetchAt, startRelay } from './relay.ts'
+
+/** Requests after which a line that is still not in the log is not expected any more. */
+const MAX_NUDGES = 500
+
+/** Each platform as a runtime: a deployment is built for it, and runs there by the real clock. */
+export const BUILT: Readonly<Record<string, Runtime>> = Object.fromEntries(
+  Object.entries(PLATFORMS).map(([name, platform]) => [name, runtimeOf(platform)]),
+)
+
+function runtimeOf(platform: Platform): Runtime {
+  return {
+    now: Date.now,
+    async start(deployment, surroundings) {
+      const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-built-'))
+      await bundleFunctions({ deployment, outDir, names: platform.bundles })
+      const functions = await deploy(platform, outDir, surroundings)
+      return {
+        ...functions,
+        close: () => functions.close().finally(() => rm(outDir, { recursive: true })),
+      }
+    },
+  }
+}
+
+/** The bundles of a folder on a platform, behind TLS as an API server wants them. */
+export async function deploy(
+  platform: Platform,
+  outDir: string,
+  surroundings: Surroundings,
+): Promise<Functions> {
+  const { urls, lines, parts } = await platform.run(outDir, surroundings)
+  const mutate = await startRelay(fetchAt(urls.mutate), surroundings.tls)
+  const validate = await startRelay(fetchAt(urls.validate), surroundings.tls)
+  return {
+    origins: {
+      mutate: `https://127.0.0.1:${mutate.port}`,
+      validate: `https://127.0.0.1:${validate.port}`,
+    },
+    async logged(isAwaited) {
+      // Lambda freezes what is left to do after an answer until the next request.
+      for (let nudges = 0; nudges < MAX_NUDGES && !isAwaited(lines()); nudges++) {
+        for (const url of Object.values(urls)) await (await fetch(`${url}/livez`)).text()
+      }
+      return lines()
+    },
+    async close() {
+      await Promise.all([mutate, validate, ...parts].map((part) => part.close()))
+    },
+  }
+}
