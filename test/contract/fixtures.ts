@@ -134,6 +134,12 @@ function nameOf({ metadata }: JsonObject): unknown {
   return isJsonObject(metadata) ? metadata.name : undefined
 }
 
+/** A Pod as it was before `kubectl debug`: an update that brings in no image would not be judged. */
+function withoutDebuggers(pod: JsonObject): JsonObject {
+  const { ephemeralContainers: _, ...spec } = isJsonObject(pod.spec) ? pod.spec : {}
+  return { ...pod, spec }
+}
+
 /** Every `image` in an object. */
 function imagesIn(value: JsonValue): string[] {
   if (Array.isArray(value)) return value.flatMap(imagesIn)
@@ -188,7 +194,7 @@ function describeFixture(name: string, runtime: Runtime): void {
     const admission = await cluster!.create({
       operation,
       object,
-      ...(operation === 'UPDATE' && { oldObject: object }),
+      ...(operation === 'UPDATE' && { oldObject: withoutDebuggers(object) }),
       ...(subResource !== undefined && { subResource }),
     })
     const denial = 'admission webhook "validate.countersign.dev" denied the request: '
