@@ -283,7 +283,7 @@ describe('what stands in the way', () => {
     const answer = await ask([signed.pinned])
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(answer.reason).toMatch(
-      /^Policy signed error: failed to evaluate policy: could not verify/,
+      /^Policy signed error: registry \S+ is unavailable: failed to evaluate policy: could not verify/,
     )
     expect(lines.at(-1)).toMatchObject({ phase: 'image-review', cause: 'inconclusive' })
   })

@@ -57,6 +57,7 @@ function knowing(answerFor: (image: string, attestor: string) => Answer): Partia
       repository: { host: 'registry.example', repository: reference.repository },
       descriptor: { mediaType: '', digest: `sha256:${'a'.repeat(64)}`, size: 1 },
     }),
+    context: {} as RegistrySession['context'],
   } as Partial<RegistrySession> as RegistrySession
   const verdicts: Record<Answer, Verification> = {
     yes: { status: 'verified', signer: 'somebody', candidates: [] },

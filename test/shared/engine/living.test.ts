@@ -500,6 +500,12 @@ describe('what must not be patched', () => {
     expect((await engine.mutate(request, callFor())).patch).toEqual([])
   })
 
+  test('a field of a later Kubernetes stays as it is', async () => {
+    const pod = (image: string) => objectOf('Pod', { c: image }, { spec: { later: [{ a: null }] } })
+    const { stored, said } = await write(await world.engine([aboutPods()]), pod(signed.tagged))
+    expect([said, stored.spec]).toEqual(['admitted', pod(signed.pinned).spec])
+  })
+
   test('a container keeps its tag when another one is given the same', async () => {
     const engine = await world.engine([aboutPods()])
     const pod = (b: string) => objectOf('Pod', { a: signed.tagged, b })

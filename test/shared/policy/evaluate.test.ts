@@ -363,6 +363,7 @@ describe('verifyDigest', () => {
     expect(await run(ON, { object })).toEqual({
       status: 'fail',
       message: 'image a.test/yy:1 does not have a digest',
+      isUnpinned: true,
       auditAnnotations: {},
       images: [`a.test/xx@${DIGEST}`, 'a.test/yy:1', 'a.test/zz:1'],
       image: 'a.test/yy:1',
