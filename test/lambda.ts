@@ -172,7 +172,10 @@ class Environment {
         this.lines.push(...lines)
       })
     }
-    child.on('exit', () => this.#fail('exit'))
+    child.on('exit', (code, signal) => {
+      this.lines.push(`runtime exited: ${signal ?? code}`)
+      this.#fail('exit')
+    })
   }
 
   #freeze(): void {
