@@ -58,6 +58,9 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
       body: body || null,
     })
     const text = await answer.text()
+    // All that the API server tells of a function that failed is "unknown".
+    if (answer.status >= 500)
+      console.error(phase, text, lambdas.get(phase)?.lines.slice(-20).join('\n'))
     const review = answer.ok &&
       body !== '' && { request: JSON.parse(body).request, response: JSON.parse(text).response }
     calls.push({

@@ -39,7 +39,7 @@ export class Namespace {
 
   /** The object as it was stored. */
   async create(object: KubeObject): Promise<KubeObject> {
-    return JSON.parse((await this.kubectl('create -f - -o json', object)).stdout)
+    return JSON.parse((await this.kubectl('create --validate=false -f - -o json', object)).stdout)
   }
 
   /** Where the API server has the objects of a kind. */

@@ -44,3 +44,8 @@ export function exception(name: string, spec: object): object {
     spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }], ...spec },
   }
 }
+
+/** A match condition that always holds. A policy with conditions of its own gets webhooks of its own. */
+export function ownWebhooks(name: string): object {
+  return { matchConditions: [{ name, expression: `request.namespace != 'not-${name}'` }] }
+}

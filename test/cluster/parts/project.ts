@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
@@ -7,7 +8,7 @@ import type { Functions } from './functions.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
 
 /** The command line under test; another version's shows what a scenario catches. */
-export const CLI = path.resolve(
+const CLI = path.resolve(
   process.env.COUNTERSIGN_CLI ??
     fileURLToPath(new URL('../../../dist/cli/countersign.mjs', import.meta.url)),
 )
@@ -30,22 +31,30 @@ export interface Surroundings {
   ca: string
 }
 
+const sha256 = (text: string) => createHash('sha256').update(text).digest('hex')
+
 export type Project = ReturnType<typeof createProject>
 
-/** The folder of a user with one cluster, `lab`, and the commands that they run in it. */
+/** The folder of a user with one cluster, `prod-eu`, and the commands that they run in it. */
 export function createProject(
   workspace: Workspace,
   { functions, registryHost, kms, ca }: Surroundings,
 ) {
   const token = newToken()
-  const attempt = (line: string): Promise<Result> =>
-    workspace.run(process.execPath, [CLI, ...line.trim().split(' ')])
-  const countersign = async (line: string) => succeeded(await attempt(line))
-  let builds = 0
+  const countersign = async (line: string) =>
+    succeeded(await workspace.run(process.execPath, [CLI, ...line.trim().split(' ')]))
+  const inside = (...names: string[]) => path.join(workspace.folder, ...names)
 
   return {
-    attempt,
     countersign,
+
+    /** Runs lines as a user would paste them into a shell. */
+    shell(script: string): Promise<Result> {
+      const lines = `countersign() { "$NODE" "$CLI" "$@"; }\n${script}`
+      return workspace.run('bash', ['-eo', 'pipefail', '-c', lines], {
+        env: { NODE: process.execPath, CLI },
+      })
+    },
 
     write({ policies, outcomes, cluster }: Setup): void {
       const config = {
@@ -56,8 +65,8 @@ export function createProject(
         registries: { allow: [registryHost], plainHttp: [registryHost] },
         clusters: [
           {
-            name: 'lab',
-            tokens: [createHash('sha256').update(token).digest('hex')],
+            name: 'prod-eu',
+            tokens: [sha256(token)],
             kubernetes: '1.34',
             // A busy machine is not to look like an outage.
             timeouts: { mutateSeconds: 30, validateSeconds: 30 },
@@ -72,16 +81,20 @@ export function createProject(
       workspace.write('policies/all.yaml', policies.map((each) => stringify(each)).join('---\n'))
     },
 
-    /** Builds and deploys. Each build has its own folder, since functions that still answer load chunks from theirs. */
+    /** Deploys the files, built once. Each build has its own folder, since functions that still answer load chunks from theirs. */
     async deploy(): Promise<void> {
-      const out = `build-${builds++}`
-      await countersign(`build --out ${out}`)
-      await functions.deploy(path.join(workspace.folder, out, 'lambda'))
+      const sources = ['countersign.yaml', 'policies/all.yaml'].map((name) =>
+        readFileSync(inside(name), 'utf8'),
+      )
+      const out = `build-${sha256(sources.join())}`
+      if (!existsSync(inside(out))) await countersign(`build --out ${out}`)
+      await functions.deploy(inside(out, 'lambda'))
     },
 
     /** What `countersign webhooks` prints. */
     async webhooks(flags = ''): Promise<string> {
-      return (await countersign(`webhooks --cluster lab --token-file token.txt ${flags}`)).stdout
+      return (await countersign(`webhooks --cluster prod-eu --token-file token.txt ${flags}`))
+        .stdout
     },
   }
 }

@@ -44,6 +44,16 @@ export class Workspace {
   readonly #running = new Set<Running>()
   readonly #closers: (() => Promise<void>)[] = []
 
+  constructor() {
+    // An interrupted run calls no hooks, and a frozen function does not hear the signal.
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+      process.once(signal, () => {
+        void this.close()
+        process.kill(process.pid, signal)
+      })
+    }
+  }
+
   /** The path of the file as it was written; what is no text becomes JSON. */
   write(name: string, content: string | object): string {
     const file = path.join(this.folder, name)
@@ -76,21 +86,20 @@ export class Workspace {
     this.#closers.push(close)
   }
 
+  /** Kills and removes everything at once; the promise tells when it is gone. */
   async close(): Promise<void> {
     const running = [...this.#running]
-    // Nothing they hold is worth the wait for an orderly end.
     for (const { child } of running) child.kill('SIGKILL')
-    await Promise.allSettled([
-      ...running.map(({ ended }) => ended),
-      ...this.#closers.map((close) => close()),
-    ])
-    rmSync(this.folder, { recursive: true, force: true })
+    const closing = this.#closers.splice(0).map((close) => close())
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+    await Promise.allSettled([...running.map(({ ended }) => ended), ...closing])
   }
 
   #spawn(program: string, args: readonly string[], { input, env }: RunOptions): Running {
     const child = spawn(program, args, {
       cwd: this.folder,
-      env: { PATH: SEARCH_PATH, HOME: this.folder, NO_COLOR: '1', ...AWS_ENV, ...env },
+      // With Go's default, each short run of kubectl collects garbage many times.
+      env: { GOGC: '400', PATH: SEARCH_PATH, HOME: this.folder, NO_COLOR: '1', ...AWS_ENV, ...env },
     })
     const output = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const) {

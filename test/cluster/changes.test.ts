@@ -1,0 +1,113 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { underLoad } from './parts/load.ts'
+import { outcomesOf, pod } from './parts/objects.ts'
+import { matching, UNSIGNED } from './parts/policies.ts'
+import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { type Result, succeeded } from './parts/workspace.ts'
+
+const GUIDE = readFileSync(new URL('../../docs/changing-policies.md', import.meta.url), 'utf8')
+
+/** Runs a block of commands under a heading of the guide. Only the doctor's image is changed, to one of the local registry. */
+async function follow(heading: string, block = 0): Promise<Result> {
+  const section = GUIDE.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? ''
+  const script = [...section.matchAll(/```sh\n(.*?)```/gs)][block]?.[1]
+  if (script === undefined) throw new Error(`the guide has no commands under "${heading}"`)
+  const result = await stage.project.shell(
+    script.replace('countersign doctor', `$& --image ${images.signed.pinned}`),
+  )
+  await stage.neighbours.inForce()
+  return result
+}
+
+const named = (...names: string[]) => ({ policies: names.map((name) => stage.policy(name)) })
+const apply = async () => succeeded(await follow('Apply'))
+/** The mark on the doctor's line about what the cluster has applied. */
+const check = async () => /^(\w+) +applied /m.exec((await follow('Check')).stdout)?.[1]
+
+async function deploy(): Promise<void> {
+  await stage.project.deploy()
+  succeeded(await follow('Deploy'))
+}
+
+/** Beside `signed`, two policies that each need a companion. */
+async function installWithCompanions(): Promise<void> {
+  const matchConstraints = matching(['replicationcontrollers'], ['CREATE'])
+  const policies = [
+    stage.policy('signed'),
+    stage.policy('open', { failurePolicy: 'Ignore' }),
+    stage.policy('once', { matchConstraints }),
+  ]
+  await stage.install({ policies, flags: '--companion' })
+  expect(await companions()).toMatch(/\/annotations.*\/failed-open/s)
+}
+
+async function companions(): Promise<string> {
+  return (
+    await ns.kubectl('get validatingadmissionpolicies,validatingadmissionpolicybindings -o name')
+  ).stdout
+}
+
+describeCluster('changes to a running installation', () => {
+  test('a token is rotated under load without a wrong verdict, and the old one is refused', async () => {
+    const { project, workspace } = stage
+    await stage.install(named('signed'))
+    const stale = await project.webhooks()
+    const { stdout } = await project.countersign('tokens rotate --cluster prod-eu -o json')
+    workspace.write('token.txt', JSON.parse(stdout).token)
+    await underLoad(
+      project.deploy,
+      apply,
+      () => project.countersign('tokens revoke --cluster prod-eu'),
+      project.deploy,
+    )
+    await stage.apply(stale)
+    expect(await ns.refusal('create -f -', pod(images.signed.tag))).toContain(
+      'failed calling webhook',
+    )
+    expect(stage.functions.calls.at(-1)?.status).toBe(404)
+  })
+
+  test('a policy is renamed under load, by adding one and removing one, without a wrong verdict', async () => {
+    await stage.install(named('old'))
+    stage.project.write(named('old', 'new'))
+    await underLoad(deploy)
+    stage.project.write(named('new'))
+    await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
+    expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual({ new: 'pass' })
+  })
+
+  test('a removal that is deployed first, against the doctor, denies all until it is applied', async () => {
+    await stage.install(named('signed', 'old'))
+    stage.project.write(named('signed'))
+    expect(await check()).toBeOneOf(['warn', 'FAIL'])
+    await stage.project.deploy()
+    expect(await ns.refusal('create -f -', pod(images.signed.tag))).toMatch(
+      /names "old".*countersign webhooks/,
+    )
+    await apply()
+    await ns.create(pod(images.signed.tag))
+  })
+
+  test('policies are removed under load without a wrong verdict, and their companions go with them', async () => {
+    await installWithCompanions()
+    stage.project.write(named('signed'))
+    await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
+    expect(await companions()).toBe('')
+  })
+
+  test('companions are deleted by their labels, and the webhooks stay', async () => {
+    await installWithCompanions()
+    succeeded(await follow('Apply', 1))
+    expect(await companions()).toBe('')
+    expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(UNSIGNED)
+  })
+
+  test('after the last policy nothing is left, and nobody is asked', async () => {
+    await installWithCompanions()
+    succeeded(await follow('The last policy'))
+    await ns.create(pod(images.unsigned.tag))
+    expect(ns.calls()).toEqual([])
+    expect(await companions()).toBe('')
+  })
+})

@@ -1,0 +1,72 @@
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { pod, workload } from './parts/objects.ts'
+import type { Outside } from './parts/outside.ts'
+import { matching, UNSIGNED } from './parts/policies.ts'
+import { describeCluster, images, ns, stage } from './parts/suite.ts'
+
+const DENIED = `image policy webhook backend denied one or more images: Policy signed failed: ${UNSIGNED}`
+
+/** Deploys the functions and writes the files that the API server is started with. */
+async function prepare({ project, policy, workspace }: Outside): Promise<string[]> {
+  const folder = path.join(workspace.folder, 'server')
+  project.write({
+    policies: [
+      policy('signed', { matchConstraints: matching(['pods', 'pods/ephemeralcontainers']) }),
+    ],
+    cluster: { imageReview: true },
+  })
+  await project.deploy()
+  await project.webhooks(`--flavour image-policy --out server --server-folder ${folder}`)
+  return [
+    '--enable-admission-plugins=ImagePolicyWebhook',
+    `--admission-control-config-file=${folder}/admission-configuration.yaml`,
+  ]
+}
+
+function scenarios(): void {
+  test('a Pod is admitted with a signed image only', async () => {
+    expect(await ns.refusal('create -f -', pod(images.unsigned.pinned))).toContain(DENIED)
+    await ns.create(pod(images.signed.pinned))
+  })
+
+  test('a tag is refused, since nobody pins it', async () => {
+    expect(await ns.refusal('create -f -', pod(images.signed.tag))).toContain(
+      'does not have a digest',
+    )
+  })
+
+  test('an unsigned init container is denied', async () => {
+    const initContainers = [{ name: 'init', image: images.unsigned.pinned }]
+    expect(
+      await ns.refusal('create -f -', pod(images.signed.pinned, {}, { initContainers })),
+    ).toContain(DENIED)
+  })
+
+  test.each([
+    ['an update', 'set image pod/web app='],
+    ['an ephemeral container', 'debug web --profile=general --image='],
+  ])('the image of %s is judged', async (_, line) => {
+    await ns.create(pod(images.signed.pinned))
+    expect(await ns.refusal(`${line}${images.unsigned.pinned}`)).toContain(DENIED)
+    await ns.kubectl(`${line}${images.alsoSigned.pinned}`)
+  })
+
+  test('an unsigned Deployment gets no Pod, and its events say why', async () => {
+    await ns.create(workload('Deployment', images.unsigned.pinned))
+    await expect.poll(() => ns.events()).toContain(DENIED)
+    expect(await ns.list('Pod')).toEqual([])
+  })
+
+  test('while the function is down, only what the API server has an answer for gets in', async () => {
+    await ns.create(pod(images.signed.pinned, { name: 'first' }))
+    await stage.functions.while({ 'image-review': 'down' }, async () => {
+      expect(await ns.refusal('create -f -', pod(images.alsoSigned.pinned))).toMatch(
+        /is forbidden: Post .*image-review/,
+      )
+      await ns.create(pod(images.signed.pinned))
+    })
+  })
+}
+
+describeCluster('ImagePolicyWebhook', scenarios, prepare)

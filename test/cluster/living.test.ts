@@ -1,0 +1,199 @@
+import { beforeAll, describe, expect, test, vi } from 'vitest'
+import {
+  imagesOf,
+  type KubeObject,
+  ownedBy,
+  pod,
+  type Workload,
+  workload,
+} from './parts/objects.ts'
+import { DENIED, matching, UNSIGNED } from './parts/policies.ts'
+import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { succeeded } from './parts/workspace.ts'
+
+/** The custom resource of an operator that rolls out workloads. */
+const ROLLOUTS = {
+  apiVersion: 'apiextensions.k8s.io/v1',
+  kind: 'CustomResourceDefinition',
+  metadata: { name: 'rollouts.example.com' },
+  spec: {
+    group: 'example.com',
+    scope: 'Namespaced',
+    names: { kind: 'Rollout', plural: 'rollouts' },
+    versions: [
+      {
+        name: 'v1',
+        served: true,
+        storage: true,
+        schema: { openAPIV3Schema: { type: 'object', properties: { spec: { type: 'object' } } } },
+      },
+    ],
+  },
+}
+const ROLLOUT: KubeObject = {
+  apiVersion: 'example.com/v1',
+  kind: 'Rollout',
+  metadata: { name: 'web' },
+  spec: {},
+}
+
+/** Applies a manifest that names a tag, and expects that doing so again would change nothing and does change nothing. */
+async function appliesTwice(kind: Workload, side: 'client' | 'server'): Promise<void> {
+  const manifest = workload(kind, images.signed.tag)
+  const flags = `--server-side=${side === 'server'} -f -`
+  await ns.kubectl(`apply ${flags}`, manifest)
+  if (kind !== 'CronJob') await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+  await ns.atRest()
+  const before = await ns.get(kind)
+  expect(await ns.attempt(`diff ${flags}`, manifest)).toMatchObject({ code: 0, stdout: '' })
+  await ns.kubectl(`apply ${flags}`, manifest)
+  const after = await ns.get(kind)
+  expect(imagesOf(after)).toEqual([images.signed.pinned])
+  expect(after.metadata.generation).toBe(before.metadata.generation)
+}
+
+describeCluster('objects that were admitted', () => {
+  beforeAll(async () => {
+    await stage.plane.api(
+      'POST',
+      '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
+      ROLLOUTS,
+    )
+    await vi.waitFor(
+      async () => succeeded(await stage.plane.kubectl('create --dry-run=server -f -', ROLLOUT)),
+      60_000,
+    )
+  })
+
+  describe.each(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
+    installed(() => ({ policies: [stage.policy('signed', { validationActions: [action] })] }))
+
+    test('a new Deployment rolls out and comes to rest with its ReplicaSet', async () => {
+      await ns.kubectl(`create deployment web --replicas=2 --image=${images.signed.tag}`)
+      await ns.rollOut()
+      await ns.atRest()
+      expect(await ns.images('ReplicaSet')).toEqual([images.signed.pinned])
+      expect(ns.patched()).toEqual(['CREATE Deployment', 'CREATE Pod'])
+    })
+
+    test('nobody is asked about the ReplicaSet of a Deployment, but about its Pods', async () => {
+      await ns.create(workload('Deployment', images.signed.tag))
+      await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+      expect(new Set(ns.calls().map(({ request }) => request?.kind.kind))).toEqual(
+        new Set(['Deployment', 'Pod']),
+      )
+    })
+
+    test('a label on a running Pod changes nothing else, though its tag has moved', async () => {
+      const { tag } = await stage.registry.push(ns.name, { key: 'team' })
+      const before = await ns.create(pod(tag))
+      await ns.runPods()
+      await stage.registry.push(ns.name)
+      await ns.kubectl('label pod/web tier=front')
+      const after = await ns.get('Pod')
+      expect(after.spec).toEqual(before.spec)
+      expect(after.metadata.annotations).toEqual(before.metadata.annotations)
+    })
+
+    test.each([
+      ['Deployment', 'client'],
+      ['Deployment', 'server'],
+      ['StatefulSet', 'server'],
+      ['Job', 'client'],
+      ['Pod', 'server'],
+    ] as const)(
+      'the unchanged manifest of a %s has no diff and raises no generation, applied by the %s',
+      appliesTwice,
+    )
+
+    test.each(['ReplicaSet', 'StatefulSet', 'Deployment'] as const)(
+      'the %s of an operator stays as it was written, and its Pods are pinned',
+      async (kind) => {
+        const manifest = workload(kind, images.signed.tag, ownedBy(await ns.create(ROLLOUT)))
+        const flags = '--server-side --field-manager=operator -f -'
+        await ns.kubectl(`apply ${flags}`, manifest)
+        await expect.poll(() => ns.images('Pod')).toEqual([images.signed.pinned])
+        await ns.kubectl(`apply ${flags}`, manifest)
+        expect(ns.patched()).toEqual(['CREATE Pod'])
+        await ns.atRest()
+        expect(await ns.attempt(`diff ${flags}`, manifest)).toMatchObject({ code: 0, stdout: '' })
+        expect((await ns.get(kind)).metadata.generation).toBe(1)
+      },
+    )
+  })
+
+  describe('under a policy about creations alone', () => {
+    installed(() => ({
+      policies: [stage.policy('signed', { matchConstraints: matching(['pods'], ['CREATE']) })],
+    }))
+
+    test.each([
+      ['Pod', 'client'],
+      ['Job', 'server'],
+      ['CronJob', 'client'],
+      ['Deployment', 'server'],
+    ] as const)('a %s keeps its digest when the %s applies its manifest again', appliesTwice)
+  })
+
+  describe('under a policy about ReplicaSets alone', () => {
+    const spec = {
+      matchConstraints: {
+        resourceRules: [
+          {
+            apiGroups: ['apps'],
+            apiVersions: ['v1'],
+            operations: ['CREATE', 'UPDATE'],
+            resources: ['replicasets'],
+          },
+        ],
+      },
+      images: [{ name: 'all', expression: 'object.spec.template.spec.containers.map(c, c.image)' }],
+      validations: [
+        {
+          expression: 'images.all.all(i, verifyImageSignatures(i, [attestors.team]) > 0)',
+          message: UNSIGNED,
+        },
+      ],
+    }
+    installed(() => ({ policies: [stage.policy('signed', spec)] }))
+
+    test('that of a Deployment is judged, since its Pods are not, and is never patched', async () => {
+      await ns.create(workload('Deployment', images.unsigned.pinned, { name: 'bad' }))
+      await ns.create(workload('Deployment', images.signed.pinned))
+      await expect.poll(() => ns.events()).toContain(DENIED)
+      await expect.poll(() => ns.images('ReplicaSet')).toEqual([images.signed.pinned])
+      expect(ns.patched()).toEqual([])
+    })
+  })
+
+  describe('when they are rolled out again', () => {
+    installed()
+
+    test('a Deployment goes to a new image and back with two ReplicaSets', async () => {
+      await ns.create(workload('Deployment', images.signed.tag))
+      await ns.rollOut()
+      for (const [line, { pinned }] of [
+        [`set image deployment/web app=${images.alsoSigned.tag}`, images.alsoSigned],
+        ['rollout undo deployment/web', images.signed],
+      ] as const) {
+        await ns.kubectl(line)
+        await ns.rollOut()
+        await expect.poll(() => ns.images('Pod')).toEqual([pinned])
+      }
+      await ns.atRest()
+      expect(await ns.list('ReplicaSet')).toHaveLength(2)
+    })
+
+    test('a tag that has moved is taken up only when somebody names its digest', async () => {
+      const first = await stage.registry.push(ns.name, { key: 'team' })
+      await ns.kubectl('apply -f -', workload('Deployment', first.tag))
+      const second = await stage.registry.push(ns.name, { key: 'team' })
+      await ns.kubectl('apply -f -', workload('Deployment', first.tag))
+      await ns.kubectl('rollout restart deployment/web')
+      expect(await ns.images('Deployment')).toEqual([first.pinned])
+      await ns.kubectl('apply -f -', workload('Deployment', second.pinned))
+      await ns.rollOut()
+      await expect.poll(() => ns.images('Pod')).toEqual([second.pinned])
+    })
+  })
+})

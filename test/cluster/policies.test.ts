@@ -1,0 +1,168 @@
+import { describe, expect, test } from 'vitest'
+import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
+import { DENIED, exception, ownWebhooks, UNSIGNED } from './parts/policies.ts'
+import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+
+const passing = (names: string[]) => Object.fromEntries(names.map((name) => [name, 'pass']))
+
+describeCluster('policies', () => {
+  describe('in namespaces', () => {
+    installed(() => ({
+      policies: [
+        stage.policy('shop/signed'),
+        stage.policy('lab/signed', { validationActions: ['Warn'] }),
+      ],
+    }))
+
+    test('each decides in its own namespace, and nobody is asked about others', async () => {
+      const [shop, lab] = [await stage.namespace('shop'), await stage.namespace('lab')]
+      const unsigned = pod(images.unsigned.tag)
+      expect(await shop.refusal('create -f -', unsigned)).toContain(UNSIGNED)
+      expect(imagesOf(await shop.create(pod(images.signed.tag)))).toEqual([images.signed.pinned])
+      expect((await lab.kubectl('create -f -', unsigned)).stderr).toContain(UNSIGNED)
+      await ns.create(unsigned)
+      expect(ns.calls()).toEqual([])
+    })
+  })
+
+  describe('with exceptions', () => {
+    installed(() => ({
+      policies: [
+        stage.policy('signed'),
+        exception('image', { images: [images.unsigned.tag] }),
+        exception('expired', {
+          images: [images.alsoUnsigned.tag],
+          expiresAt: '2020-01-01T00:00:00Z',
+        }),
+        exception('sandbox', {
+          matchConditions: [{ name: 'sandbox', expression: "request.namespace == 'sandbox'" }],
+        }),
+      ],
+    }))
+
+    test('a Deployment of an excused image rolls out, and the audit log names the exception', async () => {
+      await ns.create(workload('Deployment', images.unsigned.tag))
+      await ns.rollOut()
+      expect(await ns.images('Pod')).toEqual([images.unsigned.pinned])
+      await expect.poll(() => ns.audited()).toMatch(/image-policy-exceptions=.*default\/image/)
+    })
+
+    test('an exception that has expired excuses nothing', async () => {
+      expect(await ns.refusal('create -f -', pod(images.alsoUnsigned.tag))).toContain(DENIED)
+    })
+
+    test('an excused namespace takes an image as it is written', async () => {
+      const sandbox = await stage.namespace('sandbox')
+      expect(imagesOf(await sandbox.create(pod(images.alsoUnsigned.tag)))).toEqual([
+        images.alsoUnsigned.tag,
+      ])
+    })
+  })
+
+  describe('with match conditions', () => {
+    const matchConditions = [
+      { name: 'web', expression: "object.metadata.?labels.?app.orValue('') == 'web'" },
+    ]
+    installed(() => ({ policies: [stage.policy('signed', { matchConditions })] }))
+
+    test('the API server asks only about Pods that meet them', async () => {
+      await ns.create(pod(images.unsigned.tag, { name: 'other' }))
+      expect(ns.calls()).toEqual([])
+      expect(
+        await ns.refusal('create -f -', pod(images.unsigned.tag, { labels: { app: 'web' } })),
+      ).toContain(DENIED)
+    })
+
+    test('a Deployment meets them by its template', async () => {
+      expect(
+        await ns.refusal('create -f -', workload('Deployment', images.unsigned.tag)),
+      ).toContain(DENIED)
+      await ns.create(
+        workload('Deployment', images.unsigned.tag, { name: 'other', labels: { app: 'web' } }),
+      )
+      await expect.poll(() => ns.images('Pod')).toEqual([images.unsigned.tag])
+    })
+
+    test('an unsigned Pod cannot come to meet them by a label', async () => {
+      await ns.create(pod(images.unsigned.pinned))
+      expect(await ns.refusal('label pod/web app=web')).toContain(DENIED)
+    })
+  })
+
+  describe('of a cluster in audit mode', () => {
+    installed(() => ({ cluster: { mode: 'audit' } }))
+
+    test('what would be denied gets in with a warning and an audit annotation', async () => {
+      expect((await ns.kubectl('create -f -', pod(images.unsigned.tag))).stderr).toContain(UNSIGNED)
+      await expect.poll(() => ns.audited()).toContain('image-policy-audit-mode=')
+    })
+  })
+
+  describe('that audit and warn', () => {
+    const message = `${'Ask the release team to sign this image. '.repeat(10)}Thank you.`
+    const expression =
+      'images.containers.all(image, verifyImageSignatures(image, [attestors.team]) > 0)'
+    installed(() => ({
+      policies: [
+        stage.policy('auditing', { validationActions: ['Audit'] }),
+        stage.policy('warning', {
+          validationActions: ['Warn'],
+          validations: [{ expression, message }],
+        }),
+      ],
+    }))
+
+    test('Audit speaks in the audit log and in the record', async () => {
+      expect(outcomesOf(await ns.create(pod(images.unsigned.tag)))).toEqual({
+        auditing: 'fail',
+        warning: 'fail',
+      })
+      await expect.poll(() => ns.audited()).toContain(UNSIGNED)
+    })
+
+    test('a long warning reaches the prompt whole', async () => {
+      expect((await ns.kubectl('create -f -', pod(images.unsigned.tag))).stderr).toContain(message)
+    })
+  })
+
+  describe('in several webhooks', () => {
+    const names = ['first', 'second', 'third']
+    installed(() => ({ policies: names.map((name) => stage.policy(name, ownWebhooks(name))) }))
+
+    test('the record names every policy that was asked', async () => {
+      expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual(passing(names))
+      expect(ns.calls().filter(({ phase }) => phase === 'validate')).toHaveLength(names.length)
+    })
+
+    test('a Deployment comes to rest, and its manifest has no diff', async () => {
+      const manifest = workload('Deployment', images.signed.tag)
+      await ns.kubectl('apply -f -', manifest)
+      await ns.rollOut()
+      await ns.atRest()
+      expect(await ns.attempt('diff -f -', manifest)).toMatchObject({ code: 0, stdout: '' })
+    })
+  })
+
+  describe('that deny and warn', () => {
+    installed(() => ({
+      policies: [stage.policy('signed', { validationActions: ['Deny', 'Warn'] })],
+    }))
+
+    test('the reason stands before digests, and nothing is said three times', async () => {
+      const { stderr } = await ns.attempt('create -f -', pod(images.unsigned.tag))
+      for (const reason of [UNSIGNED, 'no signature']) {
+        expect(stderr.split(reason).length - 1, stderr).toBeOneOf([1, 2])
+        expect(stderr).not.toMatch(new RegExp(`sha256:.*${reason}`))
+      }
+    })
+  })
+
+  describe('with equal specs', () => {
+    const names = Array.from({ length: 12 }, (_, index) => `copy-${index}`)
+    installed(() => ({ policies: names.map((name) => stage.policy(name)) }))
+
+    test('a dozen admit a signed image as one does', async () => {
+      expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual(passing(names))
+    })
+  })
+})

@@ -1,0 +1,186 @@
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { imagesOf, type KubeObject, ownedBy, pod, workload } from './parts/objects.ts'
+import { DENIED, matching } from './parts/policies.ts'
+import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+
+const deployment = (image: string) => workload('Deployment', image)
+const template = (spec: object) => JSON.stringify({ spec: { template: { spec } } })
+
+/** The ways to bring an image into a Deployment: a line for kubectl, and its input. */
+const WAYS: Record<string, (image: string) => [string, object?]> = {
+  'set image': (image) => [`set image deployment/web app=${image}`],
+  replace: (image) => ['replace -f -', deployment(image)],
+  apply: (image) => ['apply -f -', deployment(image)],
+  'server-side apply': (image) => ['apply --server-side --force-conflicts -f -', deployment(image)],
+  'a merge patch': (image) => [
+    `patch deployment/web --type=merge -p ${template({ containers: [{ name: 'app', image }] })}`,
+  ],
+  'a JSON patch': (value) => [
+    `patch deployment/web --type=json -p ${JSON.stringify([{ op: 'replace', path: '/spec/template/spec/containers/0/image', value }])}`,
+  ],
+  'a new container': (image) => [
+    `patch deployment/web -p ${template({ containers: [{ name: 'more', image }] })}`,
+  ],
+  'a new init container': (image) => [
+    `patch deployment/web -p ${template({ initContainers: [{ name: 'init', image }] })}`,
+  ],
+}
+
+/** Of a kind that the cluster does not have, so that the garbage collector leaves alone what it owns. */
+const MADE_UP = ownedBy({
+  apiVersion: 'example.com/v1',
+  kind: 'Nobody',
+  metadata: { name: 'nobody', uid: '1' },
+  spec: {},
+})
+
+const old = (object: KubeObject) => stage.beforeWebhooks(() => ns.create(object))
+
+describeCluster('updates', () => {
+  describe('by kubectl debug', () => {
+    installed(() => ({
+      policies: [
+        stage.policy('signed', {
+          matchConstraints: matching(['pods', 'pods/ephemeralcontainers']),
+        }),
+      ],
+    }))
+
+    test.each([
+      ['an ephemeral container', 'debug web', {}],
+      ['an ephemeral container of an owned Pod', 'debug web', MADE_UP],
+      ['a copy of the Pod', 'debug web --copy-to=copy', {}],
+    ])('the image of %s is judged and pinned', async (_, line, metadata) => {
+      await ns.create(pod(images.signed.tag, metadata))
+      expect(
+        await ns.refusal(`${line} --profile=general --image=${images.unsigned.tag}`),
+      ).toContain(DENIED)
+      await ns.kubectl(`${line} --profile=general --image=${images.alsoSigned.tag}`)
+      expect(await ns.images('Pod')).toContain(images.alsoSigned.pinned)
+    })
+
+    test('the unsigned image of an old Pod does not run a second time', async () => {
+      await old(pod(images.unsigned.pinned))
+      expect(
+        await ns.refusal(`debug web --profile=general --image=${images.unsigned.pinned}`),
+      ).toContain(DENIED)
+    })
+  })
+
+  describe('of a Deployment', () => {
+    installed()
+
+    test.each(Object.entries(WAYS))(
+      'an image that comes by %s is judged and pinned',
+      async (_, way) => {
+        await ns.kubectl('apply -f -', deployment(images.signed.tag))
+        expect(await ns.refusal(...way(images.unsigned.tag))).toContain(DENIED)
+        await ns.kubectl(...way(images.alsoSigned.tag))
+        expect(await ns.images('Deployment')).toContain(images.alsoSigned.pinned)
+      },
+    )
+  })
+
+  describe('of what was in breach before', () => {
+    installed()
+
+    test.each([
+      ['another unsigned image', 'set image', () => images.alsoUnsigned.tag],
+      ['a digest for its tag', 'set image', () => images.unsigned.pinned],
+      ['its image in a second container', 'a new container', () => images.unsigned.tag],
+      ['a signed image beside the unsigned one', 'a new container', () => images.signed.tag],
+    ])('%s is denied', async (_, way, image) => {
+      await old(deployment(images.unsigned.tag))
+      expect(await ns.refusal(...WAYS[way]!(image()))).toContain(DENIED)
+    })
+
+    test('a Pod is mended with a signed image, and cannot go back', async () => {
+      await old(pod(images.unsigned.tag))
+      await ns.kubectl(`set image pod/web app=${images.signed.tag}`)
+      expect(await ns.refusal(`set image pod/web app=${images.unsigned.tag}`)).toContain(DENIED)
+      expect(await ns.images('Pod')).toEqual([images.signed.pinned])
+    })
+
+    test('a ReplicaSet that is scaled up gets no further Pod', async () => {
+      await old(workload('ReplicaSet', images.unsigned.tag, {}, { replicas: 0 }))
+      await ns.kubectl('scale replicaset/web --replicas=1')
+      await expect.poll(() => ns.events()).toContain(DENIED)
+      expect(await ns.list('Pod')).toEqual([])
+    })
+  })
+
+  describe('let no unsigned image run', () => {
+    installed()
+
+    test('in a Pod with a made-up owner', async () => {
+      expect(await ns.refusal('create -f -', pod(images.unsigned.tag, MADE_UP))).toContain(DENIED)
+      await ns.create(pod(images.signed.tag, MADE_UP))
+      expect(await ns.refusal(`set image pod/web app=${images.unsigned.pinned}`)).toContain(DENIED)
+    })
+
+    test.each(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job'] as const)(
+      'in a %s with a made-up owner',
+      async (kind) => {
+        await ns.create(workload(kind, images.unsigned.tag, MADE_UP))
+        await expect.poll(() => ns.events()).toContain(DENIED)
+        expect(await ns.list('Pod')).toEqual([])
+      },
+    )
+
+    test('when an owner is there for one update and gone with the next', async () => {
+      await ns.create(workload('ReplicaSet', images.signed.tag, {}, { replicas: 0 }))
+      await ns.kubectl(
+        'replace -f -',
+        workload('ReplicaSet', images.unsigned.pinned, MADE_UP, { replicas: 0 }),
+      )
+      await ns.kubectl('replace -f -', workload('ReplicaSet', images.unsigned.pinned))
+      await expect.poll(() => ns.events()).toContain(DENIED)
+      expect(await ns.list('Pod')).toEqual([])
+    })
+
+    test('in a Pod that is being deleted', async () => {
+      await ns.create(pod(images.signed.tag, { finalizers: ['example.com/hold'] }))
+      await ns.kubectl('delete pod/web --wait=false')
+      expect(await ns.refusal(`set image pod/web app=${images.unsigned.tag}`)).toContain(DENIED)
+    })
+
+    test('in whatever order images, owners and annotations of a Pod are changed', async () => {
+      const { api } = stage.plane
+      const donor = await ns.create(pod(images.alsoSigned.tag))
+      const step = fc.record({
+        image: fc.constantFrom(...Object.values(images)),
+        form: fc.constantFrom('tag', 'pinned'),
+        metadata: fc.constantFrom<object>(
+          {},
+          MADE_UP,
+          { ownerReferences: null },
+          { annotations: null },
+          { annotations: donor.metadata.annotations },
+        ),
+      })
+      const signed = [images.signed.pinned, images.alsoSigned.pinned]
+      const property = fc.asyncProperty(
+        fc.array(step, { minLength: 2, maxLength: 6 }),
+        async (steps) => {
+          let stored: KubeObject = JSON.parse(
+            await api('POST', ns.pathOf('Pod'), pod(images.signed.tag, { generateName: 'web-' })),
+          )
+          for (const { image, form, metadata } of steps) {
+            const { name } = stored.metadata
+            const containers = [{ ...stored.spec.containers?.[0], image: image[form] }]
+            const answer = await api('PATCH', `${ns.pathOf('Pod')}/${name}`, {
+              metadata,
+              spec: { containers },
+            }).catch(String)
+            stored = await ns.get('Pod', name)
+            expect(signed).toContain(imagesOf(stored)[0])
+            if (form === 'pinned')
+              expect(answer.includes('denied the request')).toBe(!signed.includes(image.pinned))
+          }
+        },
+      )
+      await fc.assert(property, { numRuns: 20, seed: 1 })
+    })
+  })
+})
