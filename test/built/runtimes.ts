@@ -1,30 +1,32 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { bundleFunctions } from '#functions/cli/bundle.ts'
+import { afterAll } from 'vitest'
 import type { Functions, Runtime, Surroundings } from '#test/fakes/runtime.ts'
 import { PLATFORMS, type Platform } from './platforms.ts'
 import { fetchAt, startRelay } from './relay.ts'
+import { buildTemplate, type Template } from './template.ts'
 
 /** Requests after which a line that is still not in the log is not expected any more. */
 const MAX_NUDGES = 500
 
-/** Each platform as a runtime: a deployment is built for it, and runs there by the real clock. */
+const scratch = await mkdtemp(path.join(tmpdir(), 'countersign-built-'))
+afterAll(() => rm(scratch, { recursive: true }))
+
+/** Each platform as a runtime: a deployment runs in its bundles, by the real clock. */
 export const BUILT: Readonly<Record<string, Runtime>> = Object.fromEntries(
   Object.entries(PLATFORMS).map(([name, platform]) => [name, runtimeOf(platform)]),
 )
 
 function runtimeOf(platform: Platform): Runtime {
+  let template: Promise<Template> | undefined
   return {
     now: Date.now,
     async start(deployment, surroundings) {
-      const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-built-'))
-      await bundleFunctions({ deployment, outDir, names: platform.bundles })
-      const functions = await deploy(platform, outDir, surroundings)
-      return {
-        ...functions,
-        close: () => functions.close().finally(() => rm(outDir, { recursive: true })),
-      }
+      template ??= buildTemplate(platform.bundles, path.join(scratch, 'template'))
+      const outDir = await mkdtemp(path.join(scratch, 'case-'))
+      await (await template)(deployment, outDir)
+      return deploy(platform, outDir, surroundings)
     },
   }
 }
