@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import { cp, mkdtemp } from 'node:fs/promises'
+import { cp, mkdtemp, readdir } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -14,8 +14,8 @@ import { type LambdaProcess, lendProcess } from './lambda-process.ts'
 
 /** The Lambda bundles of a deployment, as `countersign build` writes them. */
 export interface BuiltFunctions {
-  /** Starts all of them with nothing in memory. */
-  start(): Promise<RunningFunctions>
+  /** Starts all of them with nothing in memory. `preloaded`: but for their code, every chunk of it. */
+  start(options?: { preloaded?: boolean }): Promise<RunningFunctions>
   remove(): void
 }
 
@@ -52,18 +52,22 @@ export async function buildFunctions(
     remove()
     throw thrown
   }
-  return { start: () => startFunctions(outDir, lent, certificates), remove }
+  return {
+    start: ({ preloaded = false } = {}) => startFunctions(outDir, lent, certificates, preloaded),
+    remove,
+  }
 }
 
 async function startFunctions(
   outDir: string,
   lent: LambdaProcess,
   tls: DevCertificates,
+  preloaded: boolean,
 ): Promise<RunningFunctions> {
   const lines: string[] = []
   const serve = async (name: BundleName) => {
     const run = <T>(work: () => T) => lent.run((line) => lines.push(line), work)
-    const handler = await run(() => freshHandler(path.join(outDir, name)))
+    const handler = await run(() => freshHandler(path.join(outDir, name), preloaded))
     const app = functionUrl((event) => run(() => handler(event, {})))
     return startNodeServer({ app, tls, host: '127.0.0.1' })
   }
@@ -87,11 +91,12 @@ async function startFunctions(
 }
 
 /** Node loads a file once, so a function that remembers nothing is loaded from a copy. */
-async function freshHandler(bundle: string): Promise<LambdaHandler> {
+async function freshHandler(bundle: string, preloaded: boolean): Promise<LambdaHandler> {
   const copy = `${bundle}-${randomUUID()}`
   await cp(bundle, copy, { recursive: true })
-  const loaded: { handler: LambdaHandler } = await import(
-    pathToFileURL(path.join(copy, 'index.mjs')).href
-  )
+  const load = (name: string) => import(pathToFileURL(path.join(copy, name)).href)
+  const loaded: { handler: LambdaHandler } = await load('index.mjs')
+  if (preloaded)
+    await Promise.all((await readdir(copy)).filter((name) => name.endsWith('.mjs')).map(load))
   return loaded.handler
 }

@@ -14,7 +14,7 @@ export const OUTAGES: readonly Scenario[] = [
       const image = await stage.image('registry-down', 'release')
       const heal = stage.registry.faults.add({ kind: 'down' })
       const object = pod({ name: 'registry-down', image: pinnedReference(image) })
-      const admission = await stage.create(object, { cold: true })
+      const admission = await stage.create(object, { cold: true, preloaded: true })
       heal()
       const sent = `Pod with ${pinnedReference(image)}, signed, while the registry cuts every connection`
       const checks = [
@@ -31,7 +31,7 @@ export const OUTAGES: readonly Scenario[] = [
       const image = await stage.image('kms-down', 'release')
       stage.kms.fail({ kind: 'down' })
       const object = pod({ name: 'kms-down', image: pinnedReference(image) })
-      const admission = await stage.create(object, { cold: true })
+      const admission = await stage.create(object, { cold: true, preloaded: true })
       stage.kms.fail(undefined)
       const sent = `Pod with ${pinnedReference(image)}, signed, while KMS cuts every connection`
       const checks = [
@@ -51,7 +51,11 @@ export const OUTAGES: readonly Scenario[] = [
       const image = await stage.image('deadline', 'release')
       const heal = stage.registry.faults.add({ kind: 'stall' })
       const object = pod({ name: 'deadline', image: pinnedReference(image) })
-      const admission = await stage.create(object, { cold: true, timeoutSeconds: 2 })
+      const admission = await stage.create(object, {
+        cold: true,
+        preloaded: true,
+        timeoutSeconds: 2,
+      })
       heal()
       const sent = `Pod with ${pinnedReference(image)}, signed, timeoutSeconds: 2, and a registry that never answers`
       const checks = [

@@ -35,6 +35,8 @@ export interface Route {
   timeoutSeconds?: number
   /** Functions that were just started and have nothing in memory, instead of those that have been running all along. */
   cold?: boolean
+  /** Cold functions have loaded all their code, so that the time of an answer is that of waiting for others, also on a busy machine. */
+  preloaded?: boolean
   /** Other mutating webhooks, after ours. */
   later?: readonly OtherWebhook[]
 }
@@ -112,7 +114,7 @@ async function openOn(
   const meter = () => ({ registry: registry.requests.length, KMS: total(kms.calls) })
 
   async function create(object: JsonObject, route: Route = {}): Promise<Staged> {
-    const functions = route.cold ? await built.start() : warm
+    const functions = route.cold ? await built.start(route) : warm
     const webhooks = webhooksOf(functions, tokens[route.cluster ?? 'prod-eu'], route)
     const server = createApiServer({ ca: certificates.ca, ...webhooks, now: Date.now, meter })
     try {
