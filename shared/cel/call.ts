@@ -158,7 +158,7 @@ function unaryBound(impl: Implementation, arg: Step, cost: CallCost): Step {
   const call = impl.call as unknown as (a: CelValue, frame: Frame) => CelResult
   return (frame) => {
     const a = arg(frame)
-    const result = a instanceof CelError ? a : guard(a) ? call(a, frame) : noSuchOverload(impl.fn)
+    const result = a instanceof CelError ? a : guard(a) ? call(a, frame) : tried(impl, [a], frame)
     frame.spend(flat ? 1 : cost([a], result))
     return result
   }
