@@ -42,7 +42,7 @@ export function celCommand(cli: Cli): Command {
     .addOption(
       new Option('--profile <name>', 'whose environment').choices(PROFILES).default('kubernetes'),
     )
-    .option('--kubernetes <version>', 'the version to imitate, 1.30 to 1.37 (default: 1.37)')
+    .option('--kubernetes <version>', 'the version to imitate, 1.30 to 1.38')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
@@ -159,6 +159,9 @@ function invalid(message: string): AdmissionError {
 const HELP = `
 Profiles: kubernetes is the API server's own environment; kyverno that of an image policy, without
 what asks a cluster, a registry, the network or chance; spec is cel-go with all of its extensions.
+
+Without --kubernetes an expression has the libraries of 1.37, and runs and costs as in the functions.
+docs/kubernetes-versions.md says where each version differs from that.
 
 An input that is not given is null once any is given; before that, no name is bound. YAML is read as
 kubectl sends it, so 1.0 is an int there; in JSON it is a double.

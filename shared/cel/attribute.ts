@@ -31,9 +31,13 @@ type Root =
   | { kind: 'conditional'; condition: Step; truthy: Attribute; falsy: Attribute }
 
 /** One `.field`, `[key]`, `.?field` or `[?key]`; `test` is the last step of `has()`. */
-export type Qualifier =
+export type Qualifier = (
   | { kind: 'key'; key: CelValue; optional: boolean; test: boolean }
   | { kind: 'computed'; key: Attribute; optional: boolean }
+) & {
+  /** What it costs when it fails in an optional chain; nothing when absent. */
+  errorCost?: number
+}
 
 /** Adds a qualifier; a conditional passes it on to both its branches. */
 export function addQualifier(attribute: Attribute, qualifier: Qualifier): void {
@@ -66,7 +70,10 @@ function paying(step: Step, own: number): Step {
 /** The step that applies the qualifiers to what the base gives. */
 function qualified(base: Step, qualifiers: readonly Qualifier[], own: number): Step {
   if (qualifiers.length === 0) return paying(base, own)
-  const compiled = qualifiers.map(compileQualifier)
+  const compiled = qualifiers.map((each) => ({
+    ...compileQualifier(each),
+    errorCost: each.errorCost ?? 0,
+  }))
   const slow: Apply = (frame, value, from) => apply(frame, value, compiled, from)
   const fields = fieldNames(qualifiers)
   if (fields !== undefined) return fieldPath(base, fields, own, slow)
@@ -98,6 +105,7 @@ function apply(
       optional = true
       const next = qualifier.find(frame, value)
       if (next === undefined) return NONE
+      if (next instanceof CelError) frame.spend(qualifier.errorCost ?? 0)
       value = next
     } else value = qualifier.get(frame, value)
     if (value instanceof CelError) return value
@@ -181,6 +189,7 @@ function conditional(root: Extract<Root, { kind: 'conditional' }>): Step {
 
 interface CompiledQualifier {
   readonly optional: boolean
+  readonly errorCost?: number
   /** The value, or an error when there is none. */
   get(frame: Frame, value: CelValue): CelResult
   /** The value, undefined when there is none, or an error. */

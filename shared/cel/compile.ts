@@ -3,6 +3,7 @@ import { type Checked, type CheckFault, check } from './check.ts'
 import type { Environment } from './environment.ts'
 import { TypeLimit } from './infer.ts'
 import { issueAt, sortIssues } from './issues.ts'
+import { tokenize } from './lexer.ts'
 import { type ParseResult, parse } from './parse.ts'
 import { type Places, walk } from './tree.ts'
 import { printDeclaredType, printType, type Type } from './type.ts'
@@ -24,6 +25,15 @@ export function compile(
 ): CompileResult {
   const parsed = parse(source, environment.macros)
   if (!parsed.ok) return parsed
+  const quoted =
+    environment.validations.has('plain-fields') &&
+    tokenize(source).find(({ kind }) => kind === 'quoted')
+  if (quoted) {
+    return {
+      ok: false,
+      issues: [issueAt('parse', source, quoted.start, "unsupported syntax: '`'")],
+    }
+  }
   const { places } = parsed
   const checked = check(parsed.ast, places, environment)
   const faults =

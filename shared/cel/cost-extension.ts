@@ -3,7 +3,7 @@ import { Stop } from './frame.ts'
 import { CelError, type CelResult, elementsOf, isInt, sizeOf } from './values.ts'
 
 /** Cost of a call plus that of the list it makes. */
-const LIST_RESULT = 11
+export const LIST_RESULT = 11
 
 const product =
   (factor: number): CallCost =>

@@ -5,7 +5,15 @@ import { JSON_PATCH_FUNCTIONS } from './declare/kubernetes.ts'
 import { type CheckedFunction, FunctionTable } from './functions.ts'
 import type { Macro } from './macros.ts'
 import type { MacroTable } from './parse.ts'
-import { type Library, libraryOf, NEWEST_MINOR, OLDEST_MINOR, type Validation } from './profiles.ts'
+import {
+  BASELINE_MINOR,
+  type Library,
+  libraryOf,
+  NEWEST_MINOR,
+  OLDEST_MINOR,
+  type Validation,
+} from './profiles.ts'
+import { declaredIn } from './release/declarations.ts'
 import {
   BOOL,
   BYTES,
@@ -34,7 +42,7 @@ export type Variables = Readonly<Record<string, TypeName>>
 
 export interface EnvironmentOptions {
   profile: Profile
-  /** The Kubernetes minor version to imitate, 30 to 37; the newest when absent. Of the `kubernetes` profile only. */
+  /** The Kubernetes minor version to imitate, 30 to 38; when absent, CEL as policies have it. Of the `kubernetes` profile only. */
   minor?: number
   /**
    * For expressions of objects that are being stored: the API server takes in them only what the version before it knows, so that it can be
@@ -59,14 +67,14 @@ export interface EnvironmentOptions {
  * Throws `CEL_CHECK` for a Kubernetes version that cannot be imitated, a TypeError for a type that cannot be read.
  */
 export function createEnvironment(options: EnvironmentOptions): Environment {
-  const minor = options.minor ?? NEWEST_MINOR
+  const minor = options.minor ?? BASELINE_MINOR
   if (!Number.isInteger(minor) || minor < OLDEST_MINOR || minor > NEWEST_MINOR) {
     const range = `1.${OLDEST_MINOR} to 1.${NEWEST_MINOR}`
     throw new AdmissionError('CEL_CHECK', `Kubernetes 1.${minor} is not one of ${range}`)
   }
-  return new Environment(
-    partsOf(libraryOf(options.profile, options.isNew ? minor - 1 : minor), options),
-  )
+  const library = libraryOf(options.profile, options.isNew ? minor - 1 : minor)
+  const isRelease = options.profile === 'kubernetes' && options.minor !== undefined
+  return new Environment(partsOf(isRelease ? declaredIn(minor, library) : library, options))
 }
 
 /** What environments that extend one another share, and what each has of its own. */

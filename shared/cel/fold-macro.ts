@@ -41,12 +41,14 @@ interface Gathering {
   predicate: Step | undefined
   /** What making the empty accumulator costs, when it is first read. */
   initCost: number
+  /** After an error nothing more is evaluated to be added, and adding an error is not paid for. */
+  endsAtErrors: boolean
 }
 
 /** Runs the loop with the accumulator kept outside the frame; `add` gives the fault that becomes the accumulator, if any. */
 function gather<T extends CelValue>(
   loop: Loop,
-  { predicate, initCost }: Gathering,
+  { predicate, initCost, endsAtErrors }: Gathering,
   start: () => T,
   add: (frame: Frame, accu: T, fault: CelError | undefined) => CelError | undefined,
 ): Step {
@@ -65,7 +67,7 @@ function gather<T extends CelValue>(
       const chosen = predicate === undefined || predicate(frame)
       if (chosen === true) {
         read()
-        fault = add(frame, accu, fault) ?? fault
+        if (!(fault && endsAtErrors)) fault = add(frame, accu, fault) ?? fault
       } else if (chosen !== false) {
         fault = asFault(chosen)
         unread = false
@@ -100,6 +102,7 @@ export function collectStep(
     () => [],
     (frame, accu, fault) => {
       const value = element(frame)
+      if (value instanceof CelError && gathering.endsAtErrors) return value
       frame.spend(cost.list)
       frame.spend(cost.add)
       if (value instanceof CelError) return fault ?? value
@@ -120,6 +123,7 @@ export function insertStep(loop: Loop, gathering: Gathering, key: Step, value: S
       const k = key(frame)
       if (k instanceof CelError) return k
       const v = value(frame)
+      if (v instanceof CelError && gathering.endsAtErrors) return v
       frame.spend(1)
       return v instanceof CelError ? v : insertEntry(accu, k, v)
     },
@@ -134,6 +138,7 @@ export function insertAllStep(loop: Loop, gathering: Gathering, entries: Step): 
     () => new CelMap(),
     (frame, accu, fault) => {
       const added = entries(frame)
+      if (added instanceof CelError && gathering.endsAtErrors) return added
       frame.spend(1)
       if (fault !== undefined) return fault
       if (added instanceof CelError) return added

@@ -10,10 +10,10 @@ export class PlanFault {
   }
 }
 
-/** A planned node: cel-go's distinction between constants, attributes (which selections extend) and the rest. */
+/** A planned node: cel-go's distinction between constants, attributes (which selections extend) and the rest. `own` makes a conditional cost what other attributes do. */
 export type Planned =
   | { kind: 'const'; value: CelResult }
-  | { kind: 'attribute'; attribute: Attribute; test?: true }
+  | { kind: 'attribute'; attribute: Attribute; test?: true; own?: 1 }
   | { kind: 'step'; step: Step }
 
 /** The step that evaluates a planned node as a whole and pays for it; a presence test costs `presenceCost` itself. */
@@ -23,7 +23,7 @@ export function stepOf(planned: Planned, presenceCost: 0 | 1): Step {
     const { value } = planned
     return () => value
   }
-  const own = planned.attribute.root.kind === 'conditional' ? 0 : 1
+  const own = planned.own ?? (planned.attribute.root.kind === 'conditional' ? 0 : 1)
   if (planned.test !== true) return resolver(planned.attribute, own)
   const resolve = resolver(planned.attribute, own - 1 + presenceCost)
   return (frame) => {

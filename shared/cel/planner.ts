@@ -58,9 +58,10 @@ export type PlanResult = { ok: true; program: Program } | { ok: false; message: 
 export function planWith(
   checked: CheckedExpression,
   options: PlanOptions & { costs: Costs },
+  Kind = Planner,
 ): PlanResult {
   try {
-    const planner = new Planner(options)
+    const planner = new Kind(options)
     const step = stepOf(planner.plan(checked.ast), planner.presenceCost)
     return { ok: true, program: new Program(checked, step, planner.slots) }
   } catch (thrown) {
@@ -77,8 +78,10 @@ const CONVERSIONS = new Set(
 
 type Scope = ReadonlyMap<string, Step>
 
-class Planner {
+/** Plans the nodes of one expression. */
+export class Planner {
   slots = 0
+  protected readonly endsAtErrors: boolean = false
   readonly presenceCost: 0 | 1
   readonly #options: PlanOptions & { costs: Costs }
   readonly #optimize: boolean
@@ -228,14 +231,15 @@ class Planner {
     }
     if (this.#cost(shape.add) !== one) return undefined
     const predicate = shape.predicate && this.#step(shape.predicate)
+    const { endsAtErrors } = this
     if (shape.kind === 'collect') {
-      const gathering = { predicate, initCost: freeInit ? 0 : LIST_COST }
+      const gathering = { predicate, endsAtErrors, initCost: freeInit ? 0 : LIST_COST }
       const element = this.plan(shape.element)
       const folded = this.#optimize && element.kind === 'const'
       const cost = { list: folded ? 0 : LIST_COST, add: 1 }
       return collectStep(loop, gathering, stepOf(element, this.presenceCost), cost)
     }
-    const gathering = { predicate, initCost: freeInit ? 0 : MAP_COST }
+    const gathering = { predicate, endsAtErrors, initCost: freeInit ? 0 : MAP_COST }
     const [key, value] = shape.entry.map((part) => this.#step(part))
     if (key === undefined) return undefined
     return value === undefined

@@ -37,15 +37,23 @@ import {
 import type { Profile } from './types.ts'
 
 /** The newest Kubernetes minor version an environment can imitate, and the oldest. */
-export const NEWEST_MINOR = 37
+export const NEWEST_MINOR = 38
 export const OLDEST_MINOR = 30
+/** Whose libraries policies have, and expressions for which no version is named: it does not move with the newest. */
+export const BASELINE_MINOR = 37
 
 /**
  * Checks made on the tree after its types are known: constant durations, timestamps and patterns; literals of one type;
  * `format` strings with their arguments (`format-mixed`: the newer formatter, which takes any number for any numeric
- * clause); constant addresses.
+ * clause); constant addresses. `plain-fields` is made on the text: no field stands in back quotes.
  */
-export type Validation = 'literals' | 'homogeneous' | 'format' | 'format-mixed' | 'network'
+export type Validation =
+  | 'literals'
+  | 'homogeneous'
+  | 'format'
+  | 'format-mixed'
+  | 'network'
+  | 'plain-fields'
 
 /** What an environment has before anything is added to it. */
 export interface Library {
@@ -60,7 +68,7 @@ export interface Library {
 }
 
 /** The libraries of a profile; `minor` is the Kubernetes version the `kubernetes` profile imitates. */
-export function libraryOf(profile: Profile, minor: number = NEWEST_MINOR): Library {
+export function libraryOf(profile: Profile, minor: number = BASELINE_MINOR): Library {
   if (profile === 'spec') return SPEC
   return profile === 'kyverno' ? KYVERNO : kubernetes(minor)
 }
@@ -87,6 +95,7 @@ function kubernetes(minor: number): Library {
       ...since(32, COMPREHENSION_FUNCTIONS),
       ...since(33, SEMVER_FUNCTIONS),
       ...since(34, LIST_FUNCTIONS),
+      ...since(38, CIDR_MASK_FUNCTIONS),
     ],
     macros: [
       ...STANDARD_MACROS,
@@ -101,16 +110,16 @@ function kubernetes(minor: number): Library {
   }
 }
 
-/** image-validating-policy.md 2.1: everything of the API server's newest version, and cel-go's own extensions. */
+/** image-validating-policy.md 2.1: everything of the API server, and cel-go's own extensions. */
 const KYVERNO: Library = {
-  ...kubernetes(NEWEST_MINOR),
+  ...kubernetes(BASELINE_MINOR),
   functions: [
-    ...kubernetes(NEWEST_MINOR).functions,
+    ...kubernetes(BASELINE_MINOR).functions,
     ...MATH_FUNCTIONS,
     ...ENCODER_FUNCTIONS,
     ...REGEX_EXTENSION_FUNCTIONS,
   ],
-  macros: [...kubernetes(NEWEST_MINOR).macros, ...BIND_MACROS, ...MATH_MACROS],
+  macros: [...kubernetes(BASELINE_MINOR).macros, ...BIND_MACROS, ...MATH_MACROS],
   objectTypes: KYVERNO_ADMISSION_TYPES,
 }
 

@@ -7,6 +7,7 @@ import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
 import { plan } from '#shared/cel/plan.ts'
 import type { Outcome, Program } from '#shared/cel/program.ts'
 import { loadRegex } from '#shared/cel/regex.ts'
+import { releasePlan } from '#shared/cel/release/plan.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/tagged.ts'
 import type {
   CompileResult,
@@ -64,7 +65,7 @@ interface FaultyVariable {
 }
 
 export interface SessionOptions {
-  /** The Kubernetes minor version to imitate; the newest when absent. */
+  /** The Kubernetes minor version to imitate; when absent, CEL as policies have it. */
   minor?: number
   /** Epoch milliseconds. */
   now: () => number
@@ -87,6 +88,7 @@ export class CelSession {
   readonly #regex: RegexEngine
   readonly #host: Host
   readonly #minor: number | undefined
+  readonly #releasePlan: ReturnType<typeof releasePlan> | undefined
   readonly #environments = new Map<Profile, Environment>()
   readonly #compiled = new Cache<Compiled>(CEL_KEPT_PROGRAMS)
   readonly #scopes = new Cache<PolicyScope>(CEL_KEPT_PROGRAMS)
@@ -96,8 +98,10 @@ export class CelSession {
     this.#regex = regex
     this.#host = localHost(now)
     this.#minor = minor
+    if (minor === undefined) return
     // A version that cannot be imitated is said before the first expression.
-    if (minor !== undefined) this.#environment('kubernetes')
+    this.#environment('kubernetes')
+    this.#releasePlan = releasePlan(minor, { implementations: LIBRARIES.kubernetes, regex })
   }
 
   /** Loads the regex engine, which everything may need. */
@@ -188,7 +192,10 @@ export class CelSession {
     }
     const { checked } = result
     const implementations = LIBRARIES[profile]
-    const planned = plan(checked, { profile, implementations, regex: this.#regex })
+    const planned =
+      profile === 'kubernetes' && this.#releasePlan
+        ? this.#releasePlan(checked)
+        : plan(checked, { profile, implementations, regex: this.#regex })
     if (planned.ok) return { program: planned.program, type: checked.type }
     return {
       record: { phase: 'program', type: checked.type, error: planned.message },

@@ -37,11 +37,11 @@ import { durationToString, timestampToString } from './time-text.ts'
  * `format` as the API server pins it (string library version 2, first-generation formatter, locale en_US): `%f` groups
  * thousands, `%e` is written with `×10` and superscripts.
  */
-function format(template: string, args: CelValue[]): CelResult {
-  return formatWith(template, args, formatValue)
+function format(template: string, args: CelValue[], times: string): CelResult {
+  return formatWith(template, args, (clause, value) => formatValue(clause, value, times))
 }
 
-function formatValue({ verb, precision }: Clause, value: CelValue): string {
+function formatValue({ verb, precision }: Clause, value: CelValue, times: string): string {
   const digits = precision ?? DEFAULT_PRECISION
   switch (verb) {
     case 's':
@@ -51,7 +51,7 @@ function formatValue({ verb, precision }: Clause, value: CelValue): string {
     case 'f':
       return fixedClause(value, digits)
     case 'e':
-      return scientificClause(value, digits)
+      return scientificClause(value, digits, times)
     case 'b':
       return radix(value, 2)
     case 'x':
@@ -168,20 +168,24 @@ function atLeast(fraction: string, precision: number): string {
 const SUPERSCRIPTS = '⁰¹²³⁴⁵⁶⁷⁸⁹'
 
 /** Always six digits after the point; the precision is the least width, filled with spaces from the left. */
-function scientificClause(value: CelValue, width: number): string {
+function scientificClause(value: CelValue, width: number, times: string): string {
   const number = doubleArgument(value, 'scientific')
-  return (special(number) ?? scientific(number)).padStart(width)
+  return (special(number) ?? scientific(number, times)).padStart(width)
 }
 
-function scientific(value: number): string {
+function scientific(value: number, times: string): string {
   const { negative, whole, fraction, exponent } = toScientificDecimal(value, DEFAULT_PRECISION)
   const digits = String(Math.abs(exponent)).padStart(2, '0')
   const raised = Array.from(digits, (digit) => SUPERSCRIPTS[Number(digit)]).join('')
   const sign = negative ? '-' : ''
-  return `${sign}${whole}.${fraction}\u202f×\u202f10${exponent < 0 ? '⁻' : ''}${raised}`
+  return `${sign}${whole}.${fraction}${times}10${exponent < 0 ? '⁻' : ''}${raised}`
 }
 
-/** `format` of the string library. */
-export const formats: Library = {
-  string_format: overload('format', [string, list], format, { variadic: true }),
+/** `format` of the string library, where `%e` puts this between the digits and the power of ten. */
+export function formatsWith(times: string): Library {
+  const call = (template: string, args: CelValue[]) => format(template, args, times)
+  return { string_format: overload('format', [string, list], call, { variadic: true }) }
 }
+
+/** `format` of the string library, with narrow spaces in `%e`. */
+export const formats: Library = formatsWith('\u202f×\u202f')

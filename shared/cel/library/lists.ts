@@ -170,7 +170,7 @@ function flattened(values: CelValue[], depth: number, out: CelValue[] = []): Cel
 }
 
 /** `[0, 1, …, n - 1]`. */
-function range(count: number | bigint): CelResult {
+export function range(count: number | bigint): CelResult {
   if (count > MAX_RANGE) {
     return new CelError(`lists.range: size ${count} exceeds maximum allowed (${MAX_RANGE})`)
   }

@@ -40,9 +40,11 @@ export class Quantity extends Opaque {
 const MAX_TEXT = 10_000
 /** Decimal digits that surely fit an int64. */
 const MAX_DIGITS = 18
-const NANO = -9
+/** The least exponent that a quantity keeps. */
+export const NANO = -9
 const WRONG_FORMAT =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
+const WRONG_NUMBER = 'unable to parse numeric part of quantity'
 const WRONG_SUFFIX = "unable to parse quantity's suffix"
 
 const DECIMAL_SUFFIXES: Readonly<Record<string, number>> = {
@@ -66,14 +68,20 @@ const BINARY_SUFFIXES: Readonly<Record<string, number>> = {
   Ei: 60,
 }
 
+/** What Kubernetes versions differ in. */
+interface Arithmetic {
+  decimal(sign: bigint, digits: Digits, exponent: bigint): Quantity
+  sum(a: Quantity, b: Quantity): CelResult
+}
+
 /** The quantity, or why the text is none. */
-export function parseQuantity(text: string): Quantity | CelError {
-  const parsed = parse(text)
+export function parseQuantity(text: string, decimal = decimalQuantity): Quantity | CelError {
+  const parsed = parse(text, decimal)
   if (parsed instanceof CelError) return parsed
   return new Quantity(parsed.value, parsed.scale, parsed.exact, false, text)
 }
 
-function parse(text: string): Quantity | CelError {
+function parse(text: string, decimal: Arithmetic['decimal']): Quantity | CelError {
   if (text === '' || text.length > MAX_TEXT) return new CelError(WRONG_FORMAT)
   const sign = text.startsWith('-') ? -1n : 1n
   const unsigned = text.replace(/^[+-]/, '').replace(/^0+/, '')
@@ -86,46 +94,44 @@ function parse(text: string): Quantity | CelError {
   if (!/^[eEinumkKMGTP]*[-+]?\d*$/.test(suffix)) return new CelError(WRONG_FORMAT)
   const digits = { whole: whole || '0', fraction }
   const binary = Object.hasOwn(BINARY_SUFFIXES, suffix) ? BINARY_SUFFIXES[suffix] : undefined
-  if (binary !== undefined) return binaryQuantity(sign, digits, binary)
-  const exponent = decimalExponent(suffix)
-  return exponent === undefined
-    ? new CelError(WRONG_SUFFIX)
-    : decimalQuantity(sign, digits, exponent)
+  const exponent = binary === undefined ? decimalExponent(suffix) : 0n
+  if (exponent === undefined) return new CelError(WRONG_SUFFIX)
+  const read =
+    binary === undefined ? decimal(sign, digits, exponent) : binaryQuantity(sign, digits, binary)
+  // A suffix without any digit is zero only where Go gets by without a big decimal.
+  return read.exact || /^[+-]?\.?\d/.test(text) ? read : new CelError(WRONG_NUMBER)
 }
 
-interface Digits {
+/** What stands before and after the point. */
+export interface Digits {
   whole: string
   fraction: string
 }
 
-function decimalExponent(suffix: string): number | undefined {
-  if (Object.hasOwn(DECIMAL_SUFFIXES, suffix)) return DECIMAL_SUFFIXES[suffix]
+function decimalExponent(suffix: string): bigint | undefined {
+  if (Object.hasOwn(DECIMAL_SUFFIXES, suffix)) return BigInt(DECIMAL_SUFFIXES[suffix] ?? 0)
   if (!/^[eE][+-]?\d+$/.test(suffix)) return undefined
   const exponent = BigInt(suffix.slice(1).replace(/^\+/, ''))
   if (exponent < INT_MIN || exponent > INT_MAX) return undefined
-  return Number(BigInt.asIntN(32, exponent))
+  return exponent
 }
 
-function decimalQuantity(sign: bigint, { whole, fraction }: Digits, exponent: number): Quantity {
+function decimalQuantity(sign: bigint, { whole, fraction }: Digits, exponent: bigint): Quantity {
   const value = sign * BigInt(whole + fraction)
-  const scale = exponent - fraction.length
+  const scale = Number(BigInt.asIntN(32, exponent)) - fraction.length
   if (whole.length + fraction.length <= MAX_DIGITS && scale >= NANO) {
     return new Quantity(value, scale, true)
   }
-  return atLeastNano(value, scale)
+  return roundedUp(value, scale)
 }
 
-function binaryQuantity(
-  sign: bigint,
-  { whole, fraction }: Digits,
-  exponent: number,
-): Quantity | CelError {
+function binaryQuantity(sign: bigint, { whole, fraction }: Digits, exponent: number): Quantity {
   const value = sign * BigInt(whole + fraction) * 2n ** BigInt(exponent)
   const precision = 15 - whole.length - Math.trunc((exponent * 3) / 10) - 1
   if (fraction === '' && precision >= 0 && value <= INT_MAX && value >= INT_MIN) {
     return new Quantity(value, 0, true)
   }
-  const rounded = atLeastNano(value, -fraction.length)
+  const rounded = roundedUp(value, -fraction.length)
   const limit = new Quantity(INT_MAX, 0, false)
   if (compareQuantities(magnitude(rounded), limit) <= 0) return rounded
   return new Quantity(sign * INT_MAX, 0, false)
@@ -135,16 +141,16 @@ function magnitude(quantity: Quantity): Quantity {
   return quantity.value < 0n ? new Quantity(-quantity.value, quantity.scale, false) : quantity
 }
 
-/** A decimal rounded away from zero to nano: what was asked for is never rounded to nothing. */
-function atLeastNano(value: bigint, scale: number): Quantity {
-  if (scale >= NANO) return new Quantity(value, scale, false)
-  if (value === 0n) return new Quantity(0n, NANO, false)
+/** A decimal rounded away from zero to the exponent `least`: what was asked for is never rounded to nothing. */
+export function roundedUp(value: bigint, scale: number, least = NANO): Quantity {
+  if (scale >= least) return new Quantity(value, scale, false)
+  if (value === 0n) return new Quantity(0n, least, false)
   const text = String(value < 0n ? -value : value)
-  const dropped = NANO - scale
+  const dropped = least - scale
   const kept = dropped >= text.length ? 0n : BigInt(text.slice(0, -dropped))
   const rest = dropped >= text.length ? text : text.slice(-dropped)
   const up = /[1-9]/.test(rest) ? 1n : 0n
-  return new Quantity((value < 0n ? -1n : 1n) * (kept + up), NANO, false)
+  return new Quantity((value < 0n ? -1n : 1n) * (kept + up), least, false)
 }
 
 /** Order of two quantities: -1, 0 or 1. Exponents are compared before anything is multiplied out. */
@@ -184,7 +190,8 @@ function asInteger(quantity: Quantity): CelResult {
   return value === undefined ? new CelError('cannot convert value to integer') : normalInt(value)
 }
 
-function asFloat({ value, scale }: Quantity): CelResult {
+/** The double that Go's arithmetic makes of it. */
+export function asFloat({ value, scale }: Quantity): CelResult {
   const base = Number(value)
   return double(scale === 0 ? base : base * powerOfTen(scale))
 }
@@ -198,7 +205,8 @@ function powerOfTen(exponent: number): number {
 /** Widest difference of exponents an addition multiplies out; Go would try any, at any cost in memory. */
 const MAX_SHIFT = 10_000
 
-function add(a: Quantity, b: Quantity): CelResult {
+/** The exact sum, or an error where it would be too long to write out. */
+export function add(a: Quantity, b: Quantity): CelResult {
   if (b.value === 0n) return new Quantity(a.value, a.scale, a.exact && b.exact, true)
   if (a.value === 0n) return new Quantity(b.value, b.scale, a.exact && b.exact, true)
   const scale = Math.min(a.scale, b.scale)
@@ -216,41 +224,40 @@ function aligned(quantity: Quantity, scale: number): bigint {
   return quantity.value * 10n ** BigInt(quantity.scale - scale)
 }
 
-function subtract(a: Quantity, b: Quantity): CelResult {
-  return add(a, new Quantity(-b.value, b.scale, b.exact))
-}
-
 function ofInt(value: number | bigint): Quantity {
   return new Quantity(BigInt(value), 0, true)
 }
 
 const quantity: Guard<Quantity> = instance(Quantity)
 
-/** Kubernetes quantities. */
-export const quantities: Library = {
-  string_to_quantity: overload('quantity', [string], parseQuantity),
-  is_quantity_string: overload(
-    'isQuantity',
-    [string],
-    (text) => parseQuantity(text) instanceof Quantity,
-  ),
-  quantity_sign: overload('sign', [quantity], signOf),
-  quantity_is_greater_than: overload(
-    'isGreaterThan',
-    [quantity, quantity],
-    (a, b) => compareQuantities(a, b) > 0,
-  ),
-  quantity_is_less_than: overload(
-    'isLessThan',
-    [quantity, quantity],
-    (a, b) => compareQuantities(a, b) < 0,
-  ),
-  quantity_compare_to: overload('compareTo', [quantity, quantity], compareQuantities),
-  quantity_get_float: overload('asApproximateFloat', [quantity], asFloat),
-  quantity_get_int: overload('asInteger', [quantity], asInteger),
-  quantity_is_integer: overload('isInteger', [quantity], (q) => asInt64(q) !== undefined),
-  quantity_add: overload('add', [quantity, quantity], add),
-  quantity_add_int: overload('add', [quantity, int], (q, n) => add(q, ofInt(n))),
-  quantity_sub: overload('sub', [quantity, quantity], subtract),
-  quantity_sub_int: overload('sub', [quantity, int], (q, n) => subtract(q, ofInt(n))),
+/** Kubernetes quantities that are read and added in this way. */
+export function quantitiesWith({ decimal, sum }: Arithmetic): Library {
+  const read = (text: string) => parseQuantity(text, decimal)
+  const subtract = (a: Quantity, b: Quantity) => sum(a, new Quantity(-b.value, b.scale, b.exact))
+  return {
+    string_to_quantity: overload('quantity', [string], read),
+    is_quantity_string: overload('isQuantity', [string], (text) => read(text) instanceof Quantity),
+    quantity_sign: overload('sign', [quantity], signOf),
+    quantity_is_greater_than: overload(
+      'isGreaterThan',
+      [quantity, quantity],
+      (a, b) => compareQuantities(a, b) > 0,
+    ),
+    quantity_is_less_than: overload(
+      'isLessThan',
+      [quantity, quantity],
+      (a, b) => compareQuantities(a, b) < 0,
+    ),
+    quantity_compare_to: overload('compareTo', [quantity, quantity], compareQuantities),
+    quantity_get_float: overload('asApproximateFloat', [quantity], asFloat),
+    quantity_get_int: overload('asInteger', [quantity], asInteger),
+    quantity_is_integer: overload('isInteger', [quantity], (q) => asInt64(q) !== undefined),
+    quantity_add: overload('add', [quantity, quantity], sum),
+    quantity_add_int: overload('add', [quantity, int], (q, n) => sum(q, ofInt(n))),
+    quantity_sub: overload('sub', [quantity, quantity], subtract),
+    quantity_sub_int: overload('sub', [quantity, int], (q, n) => subtract(q, ofInt(n))),
+  }
 }
+
+/** Kubernetes quantities of any precision. */
+export const quantities: Library = quantitiesWith({ decimal: decimalQuantity, sum: add })

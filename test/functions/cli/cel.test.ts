@@ -293,12 +293,12 @@ int, cost 2, variables 0
     [
       'a version that cannot be imitated',
       ['1', '--kubernetes', '1.29'],
-      'Kubernetes 1.29 is not one of 1.30 to 1.37',
+      'Kubernetes 1.29 is not one of 1.30 to 1.38',
     ],
     [
       'such a version for lines',
       ['--kubernetes', '1.99'],
-      'Kubernetes 1.99 is not one of 1.30 to 1.37',
+      'Kubernetes 1.99 is not one of 1.30 to 1.38',
     ],
     [
       'a version of another profile',

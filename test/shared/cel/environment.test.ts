@@ -27,7 +27,7 @@ describe('functions arrive with the version that introduced them', () => {
     [30, "quantity('1').add(1).isInteger()", 'bool'],
     [30, "'a'.find('a') + url('/a').getHost()", 'string'],
     [30, "strings.quote('a') + '%s'.format([1])", 'string'],
-    [30, '[1].first().hasValue()', 'bool'],
+    [33, '[1].first().hasValue()', 'bool'],
     [31, "format.dns1123Label().validate('a')", 'optional_type(list(string))'],
     [
       31,
@@ -64,8 +64,8 @@ describe('functions arrive with the version that introduced them', () => {
     expect(outcome(source, environment)).toBe(type)
   })
 
-  test.each([29, 38, 30.5])('Kubernetes 1.%f cannot be imitated', (minor) => {
-    expect(() => kubernetes(minor)).toThrow(`Kubernetes 1.${minor} is not one of 1.30 to 1.37`)
+  test.each([29, 39, 30.5])('Kubernetes 1.%f cannot be imitated', (minor) => {
+    expect(() => kubernetes(minor)).toThrow(`Kubernetes 1.${minor} is not one of 1.30 to 1.38`)
   })
 })
 

@@ -673,6 +673,30 @@ describe('generateWebhooks', () => {
         reason: /not known to the API server/,
         minor: 33,
       },
+      {
+        name: 'a spelling of a macro that no API server has',
+        expression: '[1].existsOne(x, x == 1)',
+        reason: /not known to the API server/,
+        minor: 38,
+      },
+      {
+        name: 'a conversion that no API server makes',
+        expression: "duration(1) < duration('1s')",
+        reason: /not known to the API server/,
+        minor: 37,
+      },
+      {
+        name: 'a field in back quotes before 1.37',
+        expression: 'has(object.metadata.labels.`a-b`)',
+        reason: /not known to the API server/,
+        minor: 36,
+      },
+      {
+        name: 'the first of a list before 1.33',
+        expression: '[1].first().hasValue()',
+        reason: /not known to the API server/,
+        minor: 32,
+      },
     ])('$name keeps all conditions with the function', async ({ expression, reason, minor }) => {
       const spec = { matchConditions: [{ name: 'x', expression }, CONDITION] }
       const { validating, notes } = await generated(

@@ -1,0 +1,21 @@
+import { int, type Library, overload } from '../implementation.ts'
+import { formatsWith } from '../library/format.ts'
+import { range } from '../library/lists.ts'
+import { CelError } from '../values.ts'
+import { boundedQuantities } from './quantity.ts'
+
+const nonNegativeRange = overload('lists.range', [int], (count) =>
+  count < 0 ? new CelError(`lists.range: size must be non-negative, got ${count}`) : range(count),
+)
+
+/** The library, with the functions that the API server of a minor version runs in another way, and without those that it lacks. */
+export function implementationsOf(minor: number, library: Library): Library {
+  const { int64_to_duration: _, ...kept } = library
+  if (minor < 37) return kept
+  return {
+    ...kept,
+    ...formatsWith('×'),
+    lists_range: nonNegativeRange,
+    ...(minor >= 38 && boundedQuantities),
+  }
+}

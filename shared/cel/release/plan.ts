@@ -1,0 +1,19 @@
+import { Planner, type PlanOptions, type PlanResult, planWith } from '../planner.ts'
+import type { CheckedExpression } from '../types.ts'
+import { costsOf } from './costs.ts'
+import { implementationsOf } from './implementations.ts'
+import { ShortCircuitPlanner } from './planner.ts'
+
+/** What makes programs that run, and cost, as in the API server of one Kubernetes minor version. */
+export function releasePlan(
+  minor: number,
+  options: Omit<PlanOptions, 'profile'>,
+): (checked: CheckedExpression) => PlanResult {
+  const own = {
+    ...options,
+    profile: 'kubernetes' as const,
+    implementations: implementationsOf(minor, options.implementations),
+    costs: costsOf(minor),
+  }
+  return (checked) => planWith(checked, own, minor >= 38 ? ShortCircuitPlanner : Planner)
+}

@@ -1,0 +1,153 @@
+import type { CallNode, FoldNode, Node } from '../ast.ts'
+import type { Attribute, Step } from '../attribute.ts'
+import { isAlternative } from '../call.ts'
+import { compare } from '../equality.ts'
+import { type Planned, stepOf } from '../planned.ts'
+import { Planner } from '../planner.ts'
+import { CelError, type CelResult, isDouble, toNumber } from '../values.ts'
+
+/** Operators that treat an error in an operand as they did before. */
+const UNCHANGED = new Set('_&&_ _||_ _?_:_ !_ @not_strictly_false _[_] _?._ _[?_]'.split(' '))
+const EQUALITIES = new Set(['_==_', '_!=_'])
+const ORDERINGS = new Set(['_<_', '_<=_', '_>_', '_>=_'])
+
+/** An operand that is evaluated before its node, and the slot of the frame's locals that the node finds it in. */
+interface Operand {
+  step: Step
+  slot: number
+}
+
+/**
+ * Plans as Kubernetes 1.38 evaluates: a call or a literal ends at the first operand that is an error, and is then not paid for. It wraps the
+ * common steps instead of changing them, so that functions, which never imitate a version, load none of this.
+ */
+export class ShortCircuitPlanner extends Planner {
+  protected override readonly endsAtErrors = true
+  /** What stands for the operands of the nodes that are being planned. */
+  readonly #standIns = new Map<Node, Planned>()
+
+  override plan(node: Node): Planned {
+    const standIn = this.#standIns.get(node)
+    if (standIn !== undefined) return standIn
+    const planned = this.#node(node)
+    if (planned.kind !== 'attribute') return planned
+    payForErrors(planned.attribute)
+    // `has()` is free, and no longer takes 1 off the cost of a conditional.
+    return planned.test ? { ...planned, own: 1 } : planned
+  }
+
+  #node(node: Node): Planned {
+    switch (node.k) {
+      case 'call':
+        return this.#call(node)
+      case 'list':
+        return this.#after(node, node.elements, untilError)
+      case 'map':
+        return this.#after(
+          node,
+          node.entries.flatMap(({ key, value }) => [key, value]),
+          untilError,
+        )
+      case 'struct':
+        return this.#after(
+          node,
+          node.fields.map(({ value }) => value),
+          untilError,
+        )
+      case 'fold':
+        return this.#fold(node)
+      default:
+        return super.plan(node)
+    }
+  }
+
+  #call(node: CallNode): Planned {
+    const { fn, target, args } = node
+    if (UNCHANGED.has(fn) || isAlternative(fn)) return super.plan(node)
+    const wrap = EQUALITIES.has(fn) ? equality : ORDERINGS.has(fn) ? ordering : untilError
+    return this.#after(node, target === undefined ? args : [target, ...args], wrap)
+  }
+
+  /** Whatever is empty is a range without elements, texts and bytes too. */
+  #fold(node: FoldNode): Planned {
+    const range = stepOf(this.plan(node.range), this.presenceCost)
+    const step: Step = (frame) => {
+      const value = range(frame)
+      return value === '' || (value instanceof Uint8Array && value.length === 0) ? [] : value
+    }
+    return this.#with(node, [[node.range, { kind: 'step', step }]])
+  }
+
+  #after(node: Node, parts: readonly Node[], wrap: typeof untilError): Planned {
+    const operands: Operand[] = []
+    const standIns = parts.map((part): [Node, Planned] => {
+      const planned = this.plan(part)
+      const slot = this.slots++
+      operands.push({ step: stepOf(planned, this.presenceCost), slot })
+      // Constants stay what they are, for the optimiser.
+      if (planned.kind === 'const') return [part, planned]
+      return [part, { kind: 'step', step: (frame) => frame.locals[slot] ?? null }]
+    })
+    const whole = this.#with(node, standIns)
+    return whole.kind === 'step' ? { kind: 'step', step: wrap(operands, whole.step) } : whole
+  }
+
+  #with(node: Node, standIns: readonly [Node, Planned][]): Planned {
+    for (const [part, standIn] of standIns) this.#standIns.set(part, standIn)
+    const planned = super.plan(node)
+    for (const [part] of standIns) this.#standIns.delete(part)
+    return planned
+  }
+}
+
+/** A selection that fails is paid for in an optional chain as well. */
+function payForErrors({ root, qualifiers }: Attribute): void {
+  for (const qualifier of qualifiers) qualifier.errorCost = 1
+  if (root.kind !== 'conditional') return
+  payForErrors(root.truthy)
+  payForErrors(root.falsy)
+}
+
+function untilError(operands: readonly Operand[], whole: Step): Step {
+  return (frame) => {
+    for (const { step, slot } of operands) {
+      const value = step(frame)
+      if (value instanceof CelError) return value
+      frame.locals[slot] = value
+    }
+    return whole(frame)
+  }
+}
+
+/** `==` and `!=` are paid for even so; a right side that was not evaluated counts as one of size 1. */
+function equality(operands: readonly Operand[], whole: Step): Step {
+  return (frame) => {
+    for (const [index, { step, slot }] of operands.entries()) {
+      const value = step(frame)
+      if (index === 0 && value instanceof CelError) {
+        frame.spend(1)
+        return value
+      }
+      frame.locals[slot] = value
+    }
+    return whole(frame)
+  }
+}
+
+/** Beside NaN every ordering is false, provided the left side is of a type that has one. */
+function ordering(operands: readonly Operand[], whole: Step): Step {
+  return untilError(operands, (frame) => {
+    const result = whole(frame)
+    if (!(result instanceof CelError)) return result
+    const [left = null, right = null] = operands.map(({ slot }) => frame.locals[slot])
+    return isNotANumber(left) || (isNotANumber(right) && hasOrder(left)) ? false : result
+  })
+}
+
+function isNotANumber(value: CelResult): boolean {
+  return !(value instanceof CelError) && isDouble(value) && Number.isNaN(toNumber(value))
+}
+
+function hasOrder(value: CelResult): boolean {
+  return !(value instanceof CelError) && compare(value, value) === 0
+}
