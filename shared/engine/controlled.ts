@@ -3,6 +3,7 @@ import type { AdmissionRequest, JsonObject, UserInfo } from '../admission/types.
 import { podTemplateOf } from '../image/extract.ts'
 import { getOwn, isJsonObject } from '../json.ts'
 import { matchConditions } from '../policy/evaluate.ts'
+import { exceptionsByMaker, mayTrustControllers } from '../policy/makers.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type Subject, subjectOf } from '../policy/subject.ts'
 import { policyKey } from '../policy/types.ts'
@@ -32,19 +33,28 @@ export async function withoutJudgedPods(
   return policies.filter(({ policy }) => !judged.every((keys) => keys.has(policyKey(policy))))
 }
 
-/** Keys of the policies that are about the creation of this Pod. */
+/** Keys of the policies that judge the creation of this Pod, and make no allowance for who makes it. */
 async function judgingPod(
   pod: AdmissionRequest | undefined,
   before: Subject,
   call: EngineCall,
-  { select }: Isolate,
+  { select, options }: Isolate,
   inquiry: Inquiry,
 ): Promise<ReadonlySet<string>> {
   if (pod === undefined) return new Set()
   const subject = subjectOf(pod, before)
   const selected = await select(pod, call)
   await learnNamespace(selected, subject, inquiry, 'match')
-  const matching = selected.filter((each) => matchConditions(each, subject).status === 'matched')
+  const matching = selected.filter((each) => {
+    if (mayTrustControllers(each.policy) || matchConditions(each, subject).status !== 'matched')
+      return false
+    const names = exceptionsByMaker(each.policy)
+      .map(({ name }) => name)
+      .filter((name) => call.exceptions?.has(name) ?? true)
+    return (
+      (each.exceptions?.about(subject, options.now(), new Set(names)).status ?? 'none') === 'none'
+    )
+  })
   return new Set(matching.map(({ policy }) => policyKey(policy)))
 }
 
@@ -76,6 +86,12 @@ function makersOf({ kind }: AdmissionRequest): UserInfo[] {
   ]
 }
 
+/** What owns the Pods of kinds that make none themselves. */
+const OWNERS = new Map([
+  ['Deployment', 'ReplicaSet'],
+  ['CronJob', 'Job'],
+])
+
 const POD = { group: '', version: 'v1', kind: 'Pod' }
 const PODS = { group: '', version: 'v1', resource: 'pods' }
 
@@ -86,7 +102,12 @@ function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest 
   if (object === null || template === undefined) return undefined
   const metadata = getOwn(template, 'metadata')
   const name = nameOf(object)
-  const owner = { apiVersion: getOwn(object, 'apiVersion') ?? '', kind: kind.kind, name, uid: '' }
+  const owner = {
+    apiVersion: getOwn(object, 'apiVersion') ?? '',
+    kind: OWNERS.get(kind.kind) ?? kind.kind,
+    name,
+    uid: '',
+  }
   return {
     uid,
     kind: POD,

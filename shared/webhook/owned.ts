@@ -1,5 +1,6 @@
 import type { Node } from '../cel/ast.ts'
 import { chainsOf } from '../cel/ranges.ts'
+import { exceptionsByMaker, mayTrustControllers } from '../policy/makers.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
@@ -49,6 +50,8 @@ function judgesPods({ base, variants }: PolicySource): boolean {
     isAbout(unnamed, PODS, ['CREATE']) &&
     !isAbout(excludeResourceRules, PODS, ['CREATE']) &&
     !selectsObjects(base) &&
+    !mayTrustControllers(base) &&
+    exceptionsByMaker(base).length === 0 &&
     base.matchConditions.every(({ expression }) =>
       holdsForPods(expression.ast, variants.length > 0),
     )
