@@ -3,6 +3,7 @@ import { matchConditions } from '../policy/evaluate.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { matchesObject } from '../policy/selector.ts'
 import { type Subject, subjectOf } from '../policy/subject.ts'
+import { mayBringUnlisted } from '../policy/unlisted-images.ts'
 import type { CallLedger } from './calls.ts'
 import { applyConditions, evaluateAll, type Finding } from './evaluation.ts'
 import type { Inquiry } from './inquiry.ts'
@@ -26,11 +27,14 @@ export async function markStanding(
   subject: Subject,
   options: StandingOptions,
 ): Promise<Finding[]> {
-  const bad = findings.filter(isBad)
-  if (subject.update === undefined || bad.length === 0) return [...findings]
+  if (subject.update === undefined) return [...findings]
+  const { unchanged } = subject.update
+  const bad = findings.filter(
+    (each) => isBad(each) && !mayBringUnlisted(each.prepared, subject, unchanged),
+  )
   const before = await judgeBefore(
     bad.map(({ prepared }) => prepared),
-    subject.update.unchanged,
+    unchanged,
     options,
   )
   return findings.map((finding) => {

@@ -39,9 +39,17 @@ function extracted(prepared: PreparedPolicy, subject: Subject): ReadonlySet<stri
     const before = subject.update && imagesOf(prepared, subject.update.unchanged)
     const known = before?.status === 'ok' ? before.map : {}
     return new Set(
-      extractors.flatMap(({ name }) =>
-        (found.map[name] ?? []).filter((image) => !known[name]?.includes(image)),
-      ),
+      extractors.flatMap(({ name }) => addedTo(known[name] ?? [], found.map[name] ?? [])),
     )
+  })
+}
+
+/** The images of a list that leaving some out of the old one does not explain. Its places have no names, so a second use or a move is new too. */
+export function addedTo(before: readonly string[], after: readonly string[]): string[] {
+  let next = 0
+  return after.filter((image) => {
+    const at = before.indexOf(image, next)
+    if (at >= 0) next = at + 1
+    return at < 0
   })
 }
