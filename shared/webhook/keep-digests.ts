@@ -15,14 +15,16 @@ const LOSES_DIGEST: WebhookCondition = {
 }
 
 /**
- * For a mutating webhook that pins workloads when they are created and is not asked when they are updated: one that is asked about just those
+ * For a mutating webhook that pins workloads when they are created and may not be asked when they are updated: one that is asked about just those
  * updates that take a digest off again. Without it the same manifest, applied twice, restarts Pods and is refused for a Job. It fails open, since
- * no policy wants updates judged.
+ * it is not there to judge.
  */
 export async function keepingDigests(webhook: Webhook, baseName: string): Promise<Webhook[]> {
   const { name, rules } = webhook
   const left = [PODS, ...CONTROLLERS].filter(
-    (each) => isAbout(rules, each, ['CREATE']) && !isAbout(rules, each, ['UPDATE']),
+    (each) =>
+      isAbout(rules, each, ['CREATE']) &&
+      (mayLeaveOutUpdates(webhook) || !isAbout(rules, each, ['UPDATE'])),
   )
   if (left.length === 0) return []
   const owned = notOwned(left.filter((each) => each !== PODS))
@@ -41,6 +43,15 @@ export async function keepingDigests(webhook: Webhook, baseName: string): Promis
       matchConditions: owned === undefined ? [LOSES_DIGEST] : [LOSES_DIGEST, owned],
     },
   ]
+}
+
+/** Conditions about the operation, the user or the old object may; comparing the specs never leaves out another image. A needless yes costs one call. */
+function mayLeaveOutUpdates({ matchConditions = [] }: Webhook): boolean {
+  return matchConditions.some(
+    ({ expression }) =>
+      /operation|userInfo/.test(expression) ||
+      (expression.includes('oldObject') && !expression.includes('!= oldObject.spec')),
+  )
 }
 
 /** True for a webhook that only keeps digests: it has no policy evaluated and writes no outcome. */

@@ -86,6 +86,14 @@ describe('a workload that a controller owns', () => {
       name: 'reads labels of the workload itself',
       specs: [{ ...rules([POD_RULE, SET_RULE]), ...when('has(object.metadata.labels)') }],
     },
+    {
+      name: 'trusts some users',
+      specs: [{ validations: [{ expression: "request.userInfo.username == 'a'" }] }],
+    },
+    {
+      name: 'goes by a label that controllers add',
+      specs: [when("!('pod-template-hash' in object.metadata.labels)")],
+    },
     { name: 'asks who writes', specs: [when("request.userInfo.username == 'jane'")] },
     { name: 'leaves out owned Pods', specs: [when('!has(object.metadata.ownerReferences)')] },
   ])('is still validated where a policy $name', async ({ specs }) => {
@@ -144,5 +152,6 @@ describe.each([
       oldSpec: running('app:1@sha256:0'),
     }
     expect(await called([rules([{ ...POD_RULE, operations: ['CREATE'] }])], update)).toEqual(calls)
+    expect(await called([when("request.operation == 'CREATE'")], update)).toEqual(calls)
   })
 })
