@@ -51,7 +51,8 @@ async function validate(
   const { policies, exemptions, findings: settled } = applied
   const isStrict =
     options.outcomes.onMissing === 'deny' && isNew && policies.length > 0 && isHandedOver(request)
-  const refusal = isStrict ? strictRefusal(request) : undefined
+  const mayDeny = policies.some(({ policy }) => policy.validationActions.includes('Deny'))
+  const refusal = isStrict && mayDeny ? strictRefusal(request) : undefined
   if (refusal !== undefined) return denied(refusal)
   const handOver =
     policies.length > 0 ? await openHandOver(request, call, options) : emptyHandOver('unused')
