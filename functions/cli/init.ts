@@ -174,6 +174,7 @@ function text(
     `${bold('token')} of ${project.cluster}: ${token}  ${dim('shown once; the config holds its hash')}`,
     `Next: countersign dev --config ${config}, and the steps in ${path.join(folder, GUIDE_FILE)}.`,
     'The policy only audits: nothing is denied before its validationActions say Deny.',
+    'While the functions are down its webhooks block Pods all the same, unless `webhooks --force-ignore` wrote them.',
     '',
   ].join('\n')
 }
