@@ -66,6 +66,8 @@ export function timeLeftMs(input: {
 export interface Deadline {
   /** Aborted when the time is up: work under way should come to its answer. */
   signal: AbortSignal
+  /** All of it, milliseconds. */
+  timeMs: number
   /** The work's result, or `late()` when it has none shortly after the signal. */
   race<T>(work: Promise<T>, late: () => T): Promise<T>
   /** Stops the clock. */
@@ -82,6 +84,7 @@ export function startDeadline(ms: number, timer: Schedule = schedule): Deadline 
   })
   return {
     signal: controller.signal,
+    timeMs: ms,
     race: (work, answer) => {
       // Work that loses may still fail later; nobody is left to hear it.
       work.catch(() => undefined)

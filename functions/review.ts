@@ -130,12 +130,13 @@ async function decide(
   request: AdmissionRequest,
   { phase, deadline, cluster, scope, policies, granted, exceptions }: ReviewCall,
 ): Promise<{ decision: EngineDecision; error?: AdmissionError }> {
-  const { signal } = deadline
+  const { signal, timeMs } = deadline
   const call: EngineCall = {
     cluster,
     scope,
     policies,
     signal,
+    timeMs,
     ...(granted && { granted }),
     ...(exceptions && { exceptions }),
   }

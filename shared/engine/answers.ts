@@ -4,6 +4,7 @@ import { parseReference } from '../image/reference.ts'
 import type { JsonValue } from '../json.ts'
 import type { NamespaceState } from '../policy/subject.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
+import type { SilentHost } from '../registry/silence.ts'
 import type { RegistrySession, ResolvedImage } from '../registry/types.ts'
 import type {
   Attestation,
@@ -24,7 +25,7 @@ import type { TaggedImage } from './rare-calls.ts'
 export class Answers {
   readonly #options: InquiryOptions
   /** What the seal says, which is opened after the namespace was looked up. */
-  readonly #silent: () => readonly string[]
+  readonly #silent: () => readonly SilentHost[]
   #session: RegistrySession | undefined
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
@@ -34,13 +35,13 @@ export class Answers {
   #isInDoubt = false
   #context: ContextSession | undefined
 
-  constructor(options: InquiryOptions, silent: () => readonly string[]) {
+  constructor(options: InquiryOptions, silent: () => readonly SilentHost[]) {
     this.#options = options
     this.#silent = silent
   }
 
   /** Hosts of registries that did not answer this request. */
-  get silent(): readonly string[] {
+  get silent(): readonly SilentHost[] {
     return [...(this.#session?.context.silence?.hosts ?? this.#silent())]
   }
 
@@ -88,7 +89,7 @@ export class Answers {
           }
           default: {
             const settled = await this.#verify(question)
-            if (settled.status === 'inconclusive') this.#isInDoubt = true
+            if (settled.status === 'inconclusive') this.#noted(settled.error)
             return ledger.settle(question, settled)
           }
         }
@@ -97,7 +98,9 @@ export class Answers {
   }
 
   #noted<T>(answer: T | AdmissionError): T | AdmissionError {
-    if (answer instanceof AdmissionError) this.#isInDoubt = true
+    // That an image is gone is an answer.
+    if (answer instanceof AdmissionError && answer.code !== 'REGISTRY_NOT_FOUND')
+      this.#isInDoubt = true
     return answer
   }
 
@@ -244,8 +247,8 @@ export class Answers {
 
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
-    const { signal, cluster } = this.#options
-    this.#session ??= registry.session(signal, { cluster, silent: this.#silent() })
+    const { signal, cluster, timeMs } = this.#options
+    this.#session ??= registry.session(signal, { cluster, timeMs, silent: this.#silent() })
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 

@@ -8,6 +8,7 @@ import type { Inquiry } from './inquiry.ts'
 import type { EngineOptions } from './isolate.ts'
 import { NO_SEALING_KEY, outage } from './outage.ts'
 import type { PinningFailure } from './pinning.ts'
+import { recordKey } from './record-key.ts'
 import { publicFault } from './reporting.ts'
 import type { EngineCall } from './types.ts'
 
@@ -24,12 +25,16 @@ export function withPinningFailures(
 }
 
 /** An outage in the words of whoever met it first: a second round then changes nothing, and the API server shows one warning for all calls. */
-export function inFirstWords({ seal, told }: HandOver, findings: readonly Finding[]): Finding[] {
+export function inFirstWords(
+  { seal, told }: HandOver,
+  findings: readonly Finding[],
+  options: EngineOptions,
+): Finding[] {
   return findings.map((finding) => {
-    const record = told.get(finding.prepared.policy.name)
+    const record = told.get(recordKey(finding.prepared.policy, options.policies))
     if (finding.status !== 'error' || record?.status !== 'error') return finding
     const isSame = seal?.silent?.some(
-      (host) => finding.message.includes(host) && record.message.includes(host),
+      ([host]) => finding.message.includes(host) && record.message.includes(host),
     )
     return isSame ? { ...finding, message: record.message, reasons: [] } : finding
   })
@@ -52,14 +57,15 @@ export async function explain(
   findings: readonly Finding[],
   known: Circumstances,
 ): Promise<Finding[]> {
-  const { handOver } = known
+  const { handOver, options } = known
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
     : undefined
   return Promise.all(
-    inFirstWords(handOver, findings).map((finding): Finding | Promise<Finding> => {
+    inFirstWords(handOver, findings, options).map((finding): Finding | Promise<Finding> => {
       if (!isForWantOfMutate(finding)) return finding
-      const { status, message } = handOver.told.get(finding.prepared.policy.name) ?? {}
+      const { status, message } =
+        handOver.told.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
       if ((status === 'fail' || status === 'error') && message)
         return { ...finding, status, message, reasons: [] }
       if (finding.isUnpinned) return whyUnpinned(finding, known)

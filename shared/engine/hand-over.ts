@@ -25,7 +25,7 @@ export interface HandOver {
   use: SealUse
   /** The annotation it came in, and when (epoch milliseconds) it was made and ends; only when it opened. */
   seal?: { text: string; issuedAt: number; expiresAt: number } & Pick<Outcomes, 'record' | 'silent'>
-  /** What policies were found to say, by name: the readable record, where the seal tells that it is ours. Words for people, never a verdict. */
+  /** What policies were found to say, by `recordKey`: the readable record, where the seal tells that it is ours. Words for people, never a verdict. */
   told: ReadonlyMap<string, OutcomeRecord>
 }
 

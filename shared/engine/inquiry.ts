@@ -3,6 +3,7 @@ import type { ContextPorts } from '../cluster/types.ts'
 import { SILENCE_MS } from '../limits.ts'
 import type { NamespaceState } from '../policy/subject.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
+import type { SilentHost } from '../registry/silence.ts'
 import type { RegistryClient, ResolvedImage } from '../registry/types.ts'
 import type { Attestor, Verifier } from '../signature/types.ts'
 import type { Answers } from './answers.ts'
@@ -19,6 +20,7 @@ export interface Live {
 export interface InquiryOptions {
   cluster: string
   signal: AbortSignal
+  timeMs: number | undefined
   live: () => Promise<Live>
   /** Attestors of earlier requests that expressions made. */
   resolved: Cache<Attestor>
@@ -31,7 +33,7 @@ export interface InquiryOptions {
 export class Inquiry {
   readonly #options: InquiryOptions
   #answers: Answers | undefined
-  #silent: readonly string[] = []
+  #silent: readonly SilentHost[] = []
 
   constructor(options: InquiryOptions) {
     this.#options = options
@@ -43,7 +45,7 @@ export class Inquiry {
   }
 
   /** Hosts of registries that did not answer this request. */
-  get silent(): readonly string[] {
+  get silent(): readonly SilentHost[] {
     return this.#answers?.silent ?? this.#silent
   }
 

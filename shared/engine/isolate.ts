@@ -30,7 +30,7 @@ export interface Isolate {
   /** The policies that are about a request, prepared. */
   select(request: AdmissionRequest, call: EngineCall): Promise<PreparedPolicy[]>
   /** A new inquiry for one request. */
-  inquiryFor(call: Pick<EngineCall, 'cluster' | 'signal'>): Inquiry
+  inquiryFor(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Inquiry
 }
 
 const NOBODY = async (): Promise<ContextPorts> => ({})
@@ -42,7 +42,7 @@ export function createIsolate(options: EngineOptions): Isolate {
   return {
     options,
     select: policiesFor(options.policies),
-    inquiryFor: ({ cluster, signal }) =>
-      new Inquiry({ cluster, signal, live, resolved, context, now }),
+    inquiryFor: ({ cluster, signal, timeMs }) =>
+      new Inquiry({ cluster, signal, timeMs, live, resolved, context, now }),
   }
 }

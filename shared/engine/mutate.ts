@@ -51,7 +51,7 @@ async function mutate(
   const { options } = isolate
   const inquiry = isolate.inquiryFor(call)
   const first = subjectOf(sent)
-  const kept = await keepDigests(first, call, isolate, inquiry)
+  const kept = await keepDigests(first, call, isolate)
   const request = withPatches(sent, kept)
   const original = request === sent ? first : subjectOf(request, first)
   if (await isAtRest(original, call, isolate)) return unchanged(request, kept)
@@ -68,7 +68,7 @@ async function mutate(
   const { exemptions } = applied
   const evaluated = await evaluateAll(applied.policies, subject, { ledger, inquiry, exemptions })
   const found = requireEvidence([...applied.findings, ...evaluated], subject, ledger)
-  const findings = inFirstWords(opened, withPinningFailures(found, pinning.failures))
+  const findings = inFirstWords(opened, withPinningFailures(found, pinning.failures), options)
   const { silent } = inquiry
   const sealed = await sealFindings(findings, pinned, call, {
     ...options,

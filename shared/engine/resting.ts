@@ -2,8 +2,6 @@ import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts
 import { bringsImages } from '../policy/new-images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type Subject, subjectOf } from '../policy/subject.ts'
-import { applyPolicies } from './application.ts'
-import type { Inquiry } from './inquiry.ts'
 import type { Isolate } from './isolate.ts'
 import { imagesToPin } from './pinning.ts'
 import type { EngineCall } from './types.ts'
@@ -11,21 +9,19 @@ import type { EngineCall } from './types.ts'
 /**
  * Patches that give images back the digest that the old object has and an update leaves out, as a manifest that names a tag does each time it is
  * applied: nothing new is to run, and to take up what the tag means by now is a change that somebody makes. That is so for the images of every
- * policy that would pin them now, or if the object was created now.
+ * policy that pins in such objects. Conditions and exceptions are not asked: an object that they newly leave out must not restart for that.
  */
 export async function keepDigests(
   subject: Subject,
   call: EngineCall,
   isolate: Isolate,
-  inquiry: Inquiry,
 ): Promise<JsonPatchOperation[]> {
   const unpinned = subject.update?.images.unpinned ?? []
   if (unpinned.length === 0) return []
   const created = subjectOf({ ...subject.request, operation: 'CREATE', oldObject: null }, subject)
   const wanted = new Set<string>()
   for (const each of [subject, created]) {
-    const selected = await ofAllWebhooks(each.request, call, isolate)
-    const { policies } = await applyPolicies(selected, each, call, isolate, inquiry)
+    const policies = await ofAllWebhooks(each.request, call, isolate)
     for (const image of policies.flatMap((policy) => imagesToPin(policy, each))) wanted.add(image)
   }
   return unpinned

@@ -10,11 +10,13 @@ import { sealOutcomes } from '../outcome/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../outcome/types.ts'
 import { TAG_CALL } from '../policy/images.ts'
 import { type CompiledPolicy, policyKey } from '../policy/types.ts'
+import type { SilentHost } from '../registry/silence.ts'
 import type { Asked, CallLedger, Settled } from './calls.ts'
 import type { Finding } from './evaluation.ts'
 import type { HandOver } from './hand-over.ts'
 import type { EngineOptions } from './isolate.ts'
 import { NO_SEALING_KEY } from './outage.ts'
+import { recordKey } from './record-key.ts'
 import { ruleOf } from './reporting.ts'
 import type { EngineCall } from './types.ts'
 
@@ -22,9 +24,10 @@ import type { EngineCall } from './types.ts'
 export interface SealingOptions {
   ledger: CallLedger
   /** Hosts of registries that did not answer this request. */
-  silent: readonly string[]
+  silent: readonly SilentHost[]
   /** What came in, and may be kept as it is. */
   handOver: HandOver
+  policies: readonly CompiledPolicy[]
   keyRing?: KeyRing
   outcomes: EngineOptions['outcomes']
   now: () => number
@@ -52,9 +55,10 @@ export async function sealFindings(
   // On a failed-open policy nothing was found out.
   const told = findings.filter((finding) => !finding.failedOpen)
   const records = new Map(handOver.told)
-  for (const { prepared } of findings) records.delete(prepared.policy.name)
+  for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
   if (told.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
-  for (const finding of told) records.set(finding.prepared.policy.name, record(finding))
+  for (const finding of told)
+    records.set(recordKey(finding.prepared.policy, options.policies), record(finding))
   const outcomes = formatOutcomes(records)
   const evaluated = told.filter((finding) => !finding.exempt)
   // A webhook that names its policies may have others behind it, and those keep only a record that a seal vouches for.
@@ -83,7 +87,7 @@ export async function sealFindings(
     if (fault.code === 'SEAL_KEY_UNAVAILABLE' && options.outcomes.onMissing === 'deny') {
       for (const each of evaluated)
         records.set(
-          each.prepared.policy.name,
+          recordKey(each.prepared.policy, options.policies),
           record({ ...each, status: 'error', message: NO_SEALING_KEY }),
         )
     }

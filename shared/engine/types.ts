@@ -18,6 +18,8 @@ export interface EngineCall {
   exceptions?: ReadonlySet<string>
   /** Ends when the answer must be on its way. */
   signal: AbortSignal
+  /** From the beginning of the call until then, milliseconds; plenty when absent. */
+  timeMs?: number
 }
 
 /** A Decision and, for events, what each applied policy found; worked out when it is called, because most requests need none. */

@@ -21,7 +21,8 @@ export interface SealBody {
  * `{iat, exp, policies: [[name, hash, evaluated]], functions, images, attestors, facts: [[policy, function, image, attestor]]}`. An attestor
  * that expressions gave texts is `[name, hash of them]`. A fact
  * about an attestation has two more, into `attestations` and `blobs: [[digest, size]]`, which are there only with such facts: who knows
- * neither refuses the body. `record` and `silent` are there where there is something to say, and whoever does not know them does without. The digest of a fact is the end of its image; facts about images that are not pinned to theirs are left
+ * neither refuses the body. `record` and `silent: [[host, milliseconds]]` are optional, and whoever does not know them does without.
+ * The digest of a fact is the end of its image; facts about images that are not pinned to theirs are left
  * out. Throws `SEAL_TOO_LARGE`.
  */
 export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
@@ -59,7 +60,7 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
       ...(attestations.size === 0 ? {} : { attestations: attestations.rows, blobs: blobs.rows }),
       facts,
       ...(outcomes.record !== undefined && { record: outcomes.record }),
-      ...(outcomes.silent?.length && { silent: [...outcomes.silent] }),
+      ...(outcomes.silent?.length && { silent: outcomes.silent.map((row) => [...row]) }),
     }),
   )
   if (bytes.length > MAX_SEAL_BYTES) {
@@ -104,7 +105,7 @@ export function decodeBody(bytes: Uint8Array): SealBody {
   })
   const evaluated = policies.filter(([, , flag]) => flag === 1)
   const record = getOwn(body, 'record')
-  const silent = getOwn(body, 'silent') === undefined ? [] : list(body, 'silent').map(text)
+  const silent = getOwn(body, 'silent') === undefined ? [] : list(body, 'silent').map(readSilent)
   return {
     outcomes: {
       ...(record !== undefined && { record: text(record) }),
@@ -118,6 +119,11 @@ export function decodeBody(bytes: Uint8Array): SealBody {
     issuedAt: time(body, 'iat'),
     expiresAt: time(body, 'exp'),
   }
+}
+
+function readSilent(row: JsonValue): [string, number] {
+  const [host, waitedMs] = tuple(row, ['string', 'number'])
+  return [text(host), Number(waitedMs)]
 }
 
 function readAttestor(row: JsonValue): Pick<Fact, 'attestor' | 'material'> {

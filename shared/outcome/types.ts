@@ -1,4 +1,5 @@
 import type { Bytes } from '../bytes.ts'
+import type { SilentHost } from '../registry/silence.ts'
 
 /**
  * A settled host call: this function, for exactly this image string resolved to this digest, under this policy and attestor,
@@ -30,7 +31,7 @@ export interface Outcomes {
   /** SHA-256 hex of the readable record that was written with the seal: this tells ours from one that anybody wrote. */
   record?: string
   /** Hosts of registries that did not answer. */
-  silent?: readonly string[]
+  silent?: readonly SilentHost[]
 }
 
 /** What a seal is bound to besides its body; recomputed from the request by whoever opens it. */

@@ -149,7 +149,7 @@ function isDenied(result: PolicyResult): boolean {
 function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
   const verb = result.status === 'error' ? 'error' : 'failed'
-  const since = result.standing ? ' (already before this update)' : ''
+  const since = result.standing ? ' (no better before this update)' : ''
   return `Policy ${result.policy} ${verb}: ${result.message}${since}`
 }
 

@@ -45,6 +45,21 @@ function about(group: string, resource: string, spec = ''): string {
   )
 }
 
+function exception(expression: string): string {
+  return JSON.stringify({
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name: 'some', namespace: 'shop' },
+    spec: {
+      policyRefs: [{ name: 'signed', kind: 'ImageValidatingPolicy' }],
+      matchConditions: [{ name: 'when', expression }],
+    },
+  })
+}
+
+const BY_CONTROLLERS = "request.userInfo.username.startsWith('system:serviceaccount:kube-system:')"
+const SKIPPED = "has(object.metadata.labels) && 'skip' in object.metadata.labels"
+
 const KINDS = {
   Pod: 'v1',
   ReplicaSet: 'apps/v1',
@@ -138,6 +153,41 @@ describe('what a controller owns', () => {
     },
   )
 
+  const unless = (expression: string) =>
+    aboutPods({ spec: `  matchConditions: [{name: only, expression: "!(${expression})"}]` })
+
+  test.each([
+    { name: 'an exception for controllers', texts: () => [aboutPods(), exception(BY_CONTROLLERS)] },
+    {
+      name: 'a validation that trusts them',
+      texts: () => [
+        aboutPods().replace('(images.containers', `${BY_CONTROLLERS} || (images.containers`),
+      ],
+    },
+    {
+      name: 'a condition about a label that they add',
+      texts: () => [unless("object.?metadata.labels['pod-template-hash'].hasValue()")],
+    },
+    {
+      name: 'a condition about what owns the Pod',
+      texts: () => [
+        unless("object.?metadata.ownerReferences.orValue([]).exists(o, o.kind == 'ReplicaSet')"),
+      ],
+    },
+  ])('a made-up owner does not get past $name', async ({ texts }) => {
+    const object = objectOf('Deployment', { c: unsigned.pinned }, { metadata: OWNED })
+    expect((await write(await world.engine(texts()), object)).said).toContain('must be signed')
+  })
+
+  test('an exception for one person leaves it to its Pods', async () => {
+    const engine = await world.engine([
+      aboutPods(),
+      exception("request.userInfo.username == 'root'"),
+    ])
+    const object = objectOf('ReplicaSet', { c: signed.tagged }, { metadata: OWNED })
+    expect((await write(engine, object)).said).toBe('admitted')
+  })
+
   test('annotations that a controller copies from the owner stay as they are', async () => {
     const engine = await world.engine([aboutPods()])
     const { stored } = await write(engine, objectOf('Deployment', { c: signed.tagged }))
@@ -206,6 +256,15 @@ describe('an UPDATE without a new image', () => {
     }
   })
 
+  test('keeps it where the object comes under an exception', async () => {
+    const engine = await world.engine([aboutPods(), exception(SKIPPED)])
+    const manifest = objectOf('Pod', { c: signed.tagged })
+    const { stored } = await write(engine, manifest)
+    expect((await write(engine, labelled(manifest, { skip: '' }), stored)).stored.spec).toEqual(
+      stored.spec,
+    )
+  })
+
   test('leaves a tag without a digest to policies that pin nothing', async () => {
     const spec = '  validationConfigurations: {mutateDigest: false, verifyDigest: false}'
     const engine = await world.engine([aboutPods({ spec })])
@@ -251,7 +310,7 @@ describe('an UPDATE that changes what a policy reads', () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: unsigned.pinned })
     const { validated } = await write(engine, labelled(object, { team: 'mine' }), object)
-    const told = 'Policy signed failed: not for this team (already before this update)'
+    const told = 'Policy signed failed: not for this team (no better before this update)'
     expect(validated.allowed).toBe(true)
     expect(validated.warnings).toContain(told)
     expect(validated.auditAnnotations).toEqual({ 'image-policy-findings': told })
@@ -380,6 +439,12 @@ describe('an UPDATE with a new image', () => {
 })
 
 describe('an old object that cannot be judged', () => {
+  test('is labelled after its tag was deleted', async () => {
+    const engine = await world.engine([aboutPods(), exception(SKIPPED)])
+    const object = objectOf('Pod', { c: `${signed.reference}:deleted` })
+    expect((await write(engine, labelled(object), object)).said).toBe('admitted')
+  })
+
   test('is scaled down while its registry is gone, where only a condition reads what changes', async () => {
     const spec =
       '  matchConditions:\n    - {name: new, expression: "oldObject == null || object.spec != oldObject.spec"}'
@@ -389,7 +454,7 @@ describe('an old object that cannot be judged', () => {
       objectOf('ReplicaSet', { c: unsigned.tagged }, { spec: { replicas } })
     const { validated } = await write(engine, scaled(0), scaled(3))
     expect(validated.allowed).toBe(true)
-    expect(validated.warnings).toEqual([expect.stringMatching(/is unavailable.*already before/)])
+    expect(validated.warnings).toEqual([expect.stringMatching(/is unavailable.*no better before/)])
   })
 
   test.each<{ name: string; spec: JsonObject; allowed: boolean }>([
@@ -408,6 +473,51 @@ describe('an old object that cannot be judged', () => {
       engine,
       objectOf('Deployment', { c: signed.pinned }, { spec }),
       old,
+    )
+    expect(validated.allowed).toBe(allowed)
+  })
+})
+
+describe.each([
+  {
+    name: 'an extractor lists',
+    kind: 'Widget',
+    list: 'images.tools',
+    spec: '  images: [{name: tools, expression: "object.spec.tools.map(t, string(t))"}]',
+  },
+  {
+    name: 'a validation takes from a custom resource',
+    kind: 'Widget',
+    list: 'object.spec.tools',
+    spec: '',
+  },
+  { name: 'a validation takes from a Pod', kind: 'Pod', list: 'object.spec.tools', spec: '' },
+])('an old breach among images that $name', ({ kind, list, spec }) => {
+  test.each([
+    {
+      name: 'excuses no other image',
+      tools: () => [unsigned.pinned, `${unsigned.reference}@${unsigned.digest}`],
+      allowed: false,
+    },
+    {
+      name: 'excuses no second use of its own',
+      tools: () => [unsigned.pinned, unsigned.pinned],
+      allowed: false,
+    },
+    {
+      name: 'does not keep a label off',
+      tools: () => [unsigned.pinned, signed.pinned],
+      allowed: true,
+    },
+  ])('$name', async ({ tools, allowed }) => {
+    const engine = await world.engine([
+      about('*', '"*"', spec).replace(/\(images\.containers.*\)/, list),
+    ])
+    const using = (all: string[]) => ({ ...objectOf('Pod', {}, { spec: { tools: all } }), kind })
+    const { validated } = await write(
+      engine,
+      labelled(using(tools())),
+      using([unsigned.pinned, signed.pinned]),
     )
     expect(validated.allowed).toBe(allowed)
   })

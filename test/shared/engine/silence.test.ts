@@ -21,7 +21,7 @@ let world: World
 let signed: PushedImage
 /** Calls that were waited for in vain. */
 let waits: number
-/** While it is set, calls whose URL has this text take five seconds of the world's clock, and fail. */
+/** While it is set, calls whose URL has this text take seconds of the world's clock, and fail. */
 let stalls: string | undefined
 /** What happens while a call waits. */
 let meanwhile: (() => Promise<unknown>) | undefined
@@ -39,14 +39,14 @@ beforeEach(() => {
 })
 
 /** An instance of a function, with a memory of its own. */
-function instance() {
+function instance(waitMs = 5000) {
   const now = () => world.clock.now
   const registry = createRegistryClient({
     fetch: async (url, init) => {
       if (stalls === undefined || !String(url).includes(stalls)) return fetch(url, init)
       await meanwhile?.()
       waits++
-      world.clock.now += 5000
+      world.clock.now += waitMs
       throw new TypeError('timed out')
     },
     now,
@@ -88,6 +88,17 @@ describe('a registry that lets a call wait and says nothing', () => {
       verdicts.push((await admit(engine, podWith([signed.pinned]))).validated.allowed)
     }
     expect(verdicts).toEqual([false, false, false, true])
+  })
+
+  test.each([
+    { name: 'is not waited for by a webhook with as little time', timeMs: 1700, allowed: false },
+    { name: 'is asked by one with more', timeMs: 4700, allowed: true },
+  ])('after a short wait $name', async ({ timeMs, allowed }) => {
+    const engine = await instance(1500)
+    const object = podWith([signed.pinned])
+    const once = patched(object, await engine.mutate(requestFor(object), callFor({ timeMs: 1700 })))
+    stalls = undefined
+    expect((await engine.validate(requestFor(once), callFor({ timeMs }))).allowed).toBe(allowed)
   })
 
   test('is still asked for another cluster', async () => {

@@ -50,6 +50,17 @@ describe('under the strict contract', () => {
     expect(mutated.warnings).toEqual([expect.stringMatching(/^no signature.*attestor release/)])
   })
 
+  test('a policy that only audits denies nothing for want of annotations', async () => {
+    const engine = await world.engine(
+      [policyText(world.keys, { spec: '  validationActions: [Audit]' })],
+      STRICT,
+    )
+    expect(await engine.validate(requestFor(podWith([signed.pinned])), callFor())).toMatchObject({
+      allowed: true,
+      auditAnnotations: { 'image-policy-findings': 'Policy signed failed: policy not evaluated' },
+    })
+  })
+
   test('a registry that is down is named', async () => {
     world.registry.faults.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)], STRICT)
@@ -161,6 +172,19 @@ describe('the readable record', () => {
       first: { status: 'skip' },
       second: { status: 'pass' },
     })
+  })
+
+  test('tells a namespaced policy from one of the cluster with its name', async () => {
+    const text = policyText(world.keys)
+    const namespaced = text
+      .replace('kind: ', 'kind: Namespaced')
+      .replace('metadata:', 'metadata:\n  namespace: shop')
+    const engine = await world.engine([text, namespaced])
+    let object = podWith([signed.pinned])
+    for (const scope of ['ivpol', 'nivpol'] as const) {
+      object = patched(object, await engine.mutate(requestFor(object), callFor({ scope })))
+    }
+    expect(Object.keys(recordOf(object)).sort()).toEqual(['shop/signed', 'signed'])
   })
 
   test('takes nothing over that somebody else wrote', async () => {
