@@ -92,10 +92,17 @@ export function warningsOf(findings: readonly Finding[]): string[] {
       .filter(({ reason }) => !message.includes(reason))
       .map(
         ({ image, attestor, attestation, reason }) =>
-          `${reason} (${attestation === undefined ? '' : `attestation ${attestation}, `}attestor ${attestor}, image ${image})`,
+          `${withoutDigests(reason)} (${attestation === undefined ? '' : `attestation ${attestation}, `}attestor ${attestor}, image ${image})`,
       ),
   )
   return [...new Set(texts)].slice(0, MAX_REASON_WARNINGS)
+}
+
+/** The image follows in full. Whole digests before it would push what was found off the line; the log has them. */
+function withoutDigests(reason: string): string {
+  return reason
+    .replace(/@sha256:[0-9a-f]{64}/g, '')
+    .replace(/(sha256[:-][0-9a-f]{7})[0-9a-f]{57}/g, '$1…')
 }
 
 /** The fault as callers may see it: the text of one that nobody expected could hold anything, so it stays in the log. */

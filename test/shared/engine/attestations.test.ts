@@ -198,7 +198,7 @@ describe('an attestation that does not count', () => {
       name: 'is not there at all',
       prepare: nothing,
       reason:
-        /required predicate type https:\/\/slsa\.dev\/provenance\/v1 not found, found \[\] for 127\.0\.0\.1:\d+\/attested\/\d+@sha256:[0-9a-f]{64}/,
+        /required predicate type https:\/\/slsa\.dev\/provenance\/v1 not found, found \[\] for 127\.0\.0\.1:\d+\/attested\/\d+ \(/,
     },
     {
       name: 'is of another predicate type, which is named',

@@ -122,6 +122,16 @@ describe('where no seal can say why', () => {
   )
 })
 
+test.each([
+  { name: 'no signature', by: [], layout: 'tag' },
+  { name: "somebody else's signature", by: ['other'], layout: 'tag' },
+  { name: "somebody else's bundle", by: ['other'], layout: 'dsse' },
+] as const)('the warning about $name has one digest, at its end', async ({ by, layout }) => {
+  const { pinned, digest } = await world.push(`shop/${layout}-${by.length}`, by, layout)
+  const { validated } = await admit(await world.engine([policyText(world.keys)]), podWith([pinned]))
+  expect(validated.warnings.join().match(/sha256.[0-9a-f]{64}.*/)?.[0]).toBe(`${digest})`)
+})
+
 test('a policy that denies and warns is heard twice', async () => {
   const engine = await world.engine([
     policyText(world.keys, { spec: '  validationActions: [Deny, Warn]' }),
