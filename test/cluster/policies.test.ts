@@ -25,6 +25,26 @@ describeCluster('policies', () => {
     })
   })
 
+  describe('with an exception for what controllers make', () => {
+    const expression = "request.userInfo.username.startsWith('system:serviceaccount:kube-system:')"
+    installed(() => ({
+      policies: [
+        stage.policy('signed'),
+        exception('controllers', { matchConditions: [{ name: 'who', expression }] }),
+      ],
+    }))
+
+    test('a Deployment is judged itself, whatever owner it names', async () => {
+      const ownerReferences = [
+        { apiVersion: 'example.com/v1', kind: 'MadeUp', name: 'x', uid: '1', controller: true },
+      ]
+      const owned = workload('Deployment', images.unsigned.pinned, { ownerReferences })
+      expect(await ns.refusal('create -f -', owned)).toContain(DENIED)
+      await ns.create(workload('Deployment', images.signed.tag))
+      await ns.rollOut()
+    })
+  })
+
   describe('with exceptions', () => {
     installed(() => ({
       policies: [
