@@ -129,7 +129,7 @@ describe('which environment has which macro', () => {
       'optMap in 1.30',
       'kubernetes',
       30,
-      '[1].first().optMap(x, string(x))',
+      'optional.of(1).optMap(x, string(x))',
       'optional_type(string)',
     ],
   ] as const)('%s', (_, profile, minor, source, outcome) => {
