@@ -160,7 +160,7 @@ const HELP = `
 Profiles: kubernetes is the API server's own environment; kyverno that of an image policy, without
 what asks a cluster, a registry, the network or chance; spec is cel-go with all of its extensions.
 
-Without --kubernetes an expression has the libraries of 1.37, and runs and costs as in the functions.
+Without --kubernetes an expression has the libraries of 1.37, and runs and costs as in policies.
 docs/kubernetes-versions.md says where each version differs from that.
 
 An input that is not given is null once any is given; before that, no name is bound. YAML is read as
