@@ -10,6 +10,7 @@ import { NO_SEALING_KEY, outage } from './outage.ts'
 import type { PinningFailure } from './pinning.ts'
 import { recordKey } from './record-key.ts'
 import { publicFault } from './reporting.ts'
+import { withTold } from './told.ts'
 import type { EngineCall } from './types.ts'
 
 /** The findings of the mutate phase: where a policy has no digest to go by, the reason is why there is none. */
@@ -57,7 +58,8 @@ export async function explain(
   findings: readonly Finding[],
   known: Circumstances,
 ): Promise<Finding[]> {
-  const { handOver, options } = known
+  const { request, options } = known
+  const handOver = await withTold(known.handOver, request)
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
     : undefined

@@ -8,7 +8,6 @@ import {
 } from '../outcome/annotation.ts'
 import { sealContext } from '../outcome/context.ts'
 import { FactSet } from '../outcome/facts.ts'
-import { readOutcomes, recordHash } from '../outcome/record.ts'
 import { openSeal } from '../outcome/seal.ts'
 import type { KeyRing, Opened, OutcomeRecord, Outcomes } from '../outcome/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -25,7 +24,7 @@ export interface HandOver {
   use: SealUse
   /** The annotation it came in, and when (epoch milliseconds) it was made and ends; only when it opened. */
   seal?: { text: string; issuedAt: number; expiresAt: number } & Pick<Outcomes, 'record' | 'silent'>
-  /** What policies were found to say, by `recordKey`: the readable record, where the seal tells that it is ours. Words for people, never a verdict. */
+  /** What policies were found to say, by `recordKey`; empty until `withTold` has read it. Words for people, never a verdict. */
   told: ReadonlyMap<string, OutcomeRecord>
 }
 
@@ -59,22 +58,8 @@ export async function openHandOver(
       ...(outcomes.record !== undefined && { record: outcomes.record }),
       ...(outcomes.silent && { silent: outcomes.silent }),
     },
-    told: await toldIn(annotationOf(request.object, OUTCOMES_ANNOTATION), outcomes.record),
+    told: NOTHING_TOLD,
   }
-}
-
-async function toldIn(
-  text: string | undefined,
-  hash: string | undefined,
-): Promise<HandOver['told']> {
-  const isOurs = text !== undefined && hash !== undefined && hash === (await recordHash(text))
-  return isOurs ? readOutcomes(text) : NOTHING_TOLD
-}
-
-/** A seal that the old object has too is of an earlier request: its facts hold for their images, its words were about another object. */
-export function ofThisRequest(handOver: HandOver, { oldObject }: AdmissionRequest): HandOver {
-  const isOld = handOver.seal?.text === annotationOf(oldObject, SEAL_ANNOTATION)
-  return isOld ? { ...handOver, told: NOTHING_TOLD } : handOver
 }
 
 /**

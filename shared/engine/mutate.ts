@@ -17,13 +17,14 @@ import { appliedPolicies } from './applied.ts'
 import { CallLedger } from './calls.ts'
 import { evaluateAll } from './evaluation.ts'
 import { inFirstWords, withPinningFailures } from './explaining.ts'
-import { lastingHandOver, ofThisRequest, openHandOver } from './hand-over.ts'
+import { lastingHandOver, openHandOver } from './hand-over.ts'
 import type { Isolate } from './isolate.ts'
 import { pinImages } from './pinning.ts'
 import { publicFault, toRecord, toResults, unpinnedWarnings, warningsOf } from './reporting.ts'
 import { requireEvidence } from './required.ts'
 import { isAtRest, keepDigests } from './resting.ts'
 import { sealFindings } from './sealing.ts'
+import { withEarlierWebhooks } from './told.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
 
 /**
@@ -57,7 +58,7 @@ async function mutate(
   if (await isAtRest(original, call, isolate)) return unchanged(request, kept)
   const selected = await isolate.select(request, call)
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
-  const opened = ofThisRequest(await openHandOver(request, call, options), request)
+  const opened = await withEarlierWebhooks(await openHandOver(request, call, options), request)
   inquiry.noteSilence(opened)
   const pinning = await pinImages(applied.policies, original, inquiry)
   const pinned = withPatches(request, pinning.patches)
