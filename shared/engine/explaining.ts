@@ -6,7 +6,7 @@ import type { Finding } from './evaluation.ts'
 import type { HandOver } from './hand-over.ts'
 import type { Inquiry } from './inquiry.ts'
 import type { EngineOptions } from './isolate.ts'
-import { NO_SEALING_KEY, outage } from './outage.ts'
+import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
 import type { PinningFailure } from './pinning.ts'
 import { recordKey } from './record-key.ts'
 import { publicFault } from './reporting.ts'
@@ -132,7 +132,6 @@ async function whyUnpinned(
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'resolving')
     if (error.code === 'INTERNAL') return finding
-    const text = `failed to update digest: failed to resolve digest for image ${image}: ${error.message}`
-    return { ...finding, status: 'error', message: `${outage(error, image)}${text}` }
+    return { ...finding, status: 'error', message: unpinnedText([{ image, error }]) }
   }
 }

@@ -17,3 +17,14 @@ export function outage({ code, message }: AdmissionError, image: string): string
   const isLate = code === 'DEADLINE_EXCEEDED' && message.includes(` ${registry()}/`)
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }
+
+/** Why these images could not be pinned: who does not answer, then upstream's text. */
+export function unpinnedText(
+  failures: readonly { image: string; error: AdmissionError }[],
+): string {
+  const outages = new Set(failures.map(({ image, error }) => outage(error, image)))
+  const texts = failures.map(
+    ({ image, error }) => `failed to resolve digest for image ${image}: ${error.message}`,
+  )
+  return `${[...outages].join('')}failed to update digest: ${texts.join('; ')}`
+}

@@ -1,5 +1,5 @@
 import type { JsonPatchOperation } from '../admission/types.ts'
-import { toAdmissionError } from '../errors.ts'
+import { type AdmissionError, toAdmissionError } from '../errors.ts'
 import { isPinned, pinPatches } from '../image/pin.ts'
 import { imagesOf } from '../policy/images.ts'
 import { isNewImage } from '../policy/new-images.ts'
@@ -7,7 +7,7 @@ import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { Subject } from '../policy/subject.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { Inquiry } from './inquiry.ts'
-import { outage } from './outage.ts'
+import { unpinnedText } from './outage.ts'
 
 /** Digests appended to images, and the images for which that was not possible. */
 export interface Pinning {
@@ -49,19 +49,17 @@ export async function pinImages(
       try {
         digests.set(image, await digestOf(image, by, inquiry))
       } catch (thrown) {
-        const error = toAdmissionError(thrown, 'resolving')
-        const text = `failed to resolve digest for image ${image}: ${error.message}`
-        failures.set(image, { text, outage: outage(error, image) })
+        failures.set(image, { image, error: toAdmissionError(thrown, 'resolving') })
       }
     }),
   )
   return { patches: pinPatches(places, digests), failures: byPolicy(wanted, failures) }
 }
 
-/** Why an image has no digest, and who does not answer. */
+/** Why an image has no digest. */
 interface Failure {
-  text: string
-  outage: string
+  image: string
+  error: AdmissionError
 }
 
 /** In the order of the policies, and of the images in the object. */
@@ -75,11 +73,7 @@ function byPolicy(
     if (failure === undefined) continue
     for (const policy of policies) all.set(policy, [...(all.get(policy) ?? []), failure])
   }
-  return [...all].map(([policy, each]) => {
-    const outages = [...new Set(each.map((failure) => failure.outage))]
-    const texts = each.map(({ text }) => text)
-    return { policy, message: `${outages.join('')}failed to update digest: ${texts.join('; ')}` }
-  })
+  return [...all].map(([policy, each]) => ({ policy, message: unpinnedText(each) }))
 }
 
 /**
