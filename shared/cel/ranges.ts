@@ -35,6 +35,11 @@ export function chainsOf(ast: Node, root: string): Chain[] {
   return [...found.values()].sort((a, b) => a.pos[0] - b.pos[0] || b.pos[1] - a.pos[1])
 }
 
+/** The chains of a variable, also where it is written `.object`, which no loop variable hides. */
+export function allChainsOf(ast: Node, root: string): Chain[] {
+  return [...chainsOf(ast, root), ...chainsOf(ast, `.${root}`)]
+}
+
 function collect(node: Node, root: string, found: Map<string, Chain>): void {
   const chain = chainOf(node)
   if (chain !== undefined) {

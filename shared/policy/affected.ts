@@ -1,10 +1,11 @@
 import type { Node } from '../cel/ast.ts'
 import { equals } from '../cel/equality.ts'
-import { type Chain, chainsOf } from '../cel/ranges.ts'
+import { allChainsOf } from '../cel/ranges.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import type { Subject } from './subject.ts'
+import type { CompiledPolicy } from './types.ts'
 
 /** Fields from the object down; the object itself has none. */
 type Path = readonly string[]
@@ -48,7 +49,10 @@ const known = new WeakMap<PreparedPolicy, Reads>()
 function readsOf(prepared: PreparedPolicy): Reads {
   const { matchConditions, images, exceptions, variables, validations, attestors } = prepared.policy
   const reads = known.get(prepared) ?? {
-    matching: [...selectedBy(prepared), ...readBy(matchConditions)],
+    matching: [
+      ...(selectsObjects(prepared.policy) ? [['metadata', 'labels']] : []),
+      ...readBy(matchConditions),
+    ],
     extracting: readBy(images),
     judging: readBy([
       ...exceptions.flatMap((each) => each.matchConditions),
@@ -61,10 +65,10 @@ function readsOf(prepared: PreparedPolicy): Reads {
   return reads
 }
 
-function selectedBy({ policy }: PreparedPolicy): Path[] {
-  const { matchLabels = {}, matchExpressions = [] } = policy.matchConstraints.objectSelector ?? {}
-  const isEmpty = Object.keys(matchLabels).length + matchExpressions.length === 0
-  return isEmpty ? [] : [['metadata', 'labels']]
+/** True for a policy whose object selector leaves anything out. */
+export function selectsObjects({ matchConstraints }: CompiledPolicy): boolean {
+  const { matchLabels = {}, matchExpressions = [] } = matchConstraints.objectSelector ?? {}
+  return Object.keys(matchLabels).length + matchExpressions.length > 0
 }
 
 function readBy(expressions: readonly { expression: CheckedExpression }[]): Path[] {
@@ -72,18 +76,13 @@ function readBy(expressions: readonly { expression: CheckedExpression }[]): Path
 }
 
 function pathsIn(ast: Node): Path[] {
-  const ofRequest = chains(ast, 'request').flatMap(({ steps }) => {
+  const ofRequest = allChainsOf(ast, 'request').flatMap(({ steps }) => {
     const [first, ...rest] = steps
     // Whoever does not say which part reads any.
     if (first?.key === undefined) return [[]]
     return first.key === 'object' ? [pathOf(rest)] : []
   })
-  return [...chains(ast, 'object').map(({ steps }) => pathOf(steps)), ...ofRequest]
-}
-
-/** Also as `.object`, which no loop variable hides. */
-function chains(ast: Node, root: string): Chain[] {
-  return [...chainsOf(ast, root), ...chainsOf(ast, `.${root}`)]
+  return [...allChainsOf(ast, 'object').map(({ steps }) => pathOf(steps)), ...ofRequest]
 }
 
 /** As far as the fields are written out. */

@@ -1,4 +1,4 @@
-import { chainsOf } from '../cel/ranges.ts'
+import { allChainsOf } from '../cel/ranges.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import type { CompiledException, CompiledPolicy } from './types.ts'
 
@@ -41,7 +41,7 @@ function readsMaker(expressions: Expressions): boolean {
   return expressions.some(
     ({ expression: { ast, source } }) =>
       source.includes('ownerReferences') ||
-      [...chainsOf(ast, 'request'), ...chainsOf(ast, '.request')].some(
+      allChainsOf(ast, 'request').some(
         ({ steps: [first] }) => (first?.key ?? 'userInfo') === 'userInfo',
       ),
   )

@@ -1,7 +1,7 @@
 import type { Node } from '../cel/ast.ts'
-import { chainsOf } from '../cel/ranges.ts'
+import { allChainsOf } from '../cel/ranges.ts'
+import { selectsObjects } from '../policy/affected.ts'
 import { exceptionsByMaker, mayTrustControllers } from '../policy/makers.ts'
-import type { CompiledPolicy } from '../policy/types.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
 import { CONTROLLERS, isAbout, PODS, type Workload } from './workloads.ts'
@@ -58,11 +58,6 @@ function judgesPods({ base, variants }: PolicySource): boolean {
   )
 }
 
-function selectsObjects({ matchConstraints }: CompiledPolicy): boolean {
-  const { matchLabels = {}, matchExpressions = [] } = matchConstraints.objectSelector ?? {}
-  return Object.keys(matchLabels).length + matchExpressions.length > 0
-}
-
 const SHARED = ['request.namespace.', 'object.metadata.namespace.']
 /** Autogen has a condition read these from the template. */
 const FROM_TEMPLATE = ['object.spec.', 'object.metadata.labels.', 'object.metadata.annotations.']
@@ -72,7 +67,7 @@ function holdsForPods(ast: Node, isGenerated: boolean): boolean {
   if (holdsOnCreation(ast)) return true
   const common = isGenerated ? [...SHARED, ...FROM_TEMPLATE] : SHARED
   return ['object', 'oldObject', 'request', 'authorizer']
-    .flatMap((root) => [...chainsOf(ast, root), ...chainsOf(ast, `.${root}`)])
+    .flatMap((root) => allChainsOf(ast, root))
     .map(({ root, steps }) => `${[root, ...steps.map(({ key }) => key)].join('.')}.`)
     .every((path) => common.some((start) => path.startsWith(start)))
 }
