@@ -7,7 +7,7 @@ import { build } from 'esbuild'
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const { outputFiles } = await build({
   absWorkingDir: root,
-  entryPoints: ['functions/config-schema.ts'],
+  entryPoints: ['functions/config/schema/root.ts'],
   bundle: true,
   format: 'esm',
   write: false,

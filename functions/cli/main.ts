@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import picocolors from 'picocolors'
-import { run } from './index.ts'
-import { forTerminal } from './terminal.ts'
+import { forTerminal } from './common/terminal.ts'
+import { run } from './program.ts'
 
 /** The entry of the `countersign` executable: the only file of the command line that touches the process. */
 const stop = new AbortController()

@@ -1,18 +1,6 @@
 import { Hono } from 'hono/tiny'
-import { type App, loggedFault } from '#functions/app.ts'
-import type { Assemble, Flows } from '#functions/compose.ts'
-import type { Deployment } from '#functions/deployment.ts'
-import type { Platform } from '#functions/ports.ts'
-import type { Keeper } from './keeper.ts'
-
-/** What an app is made of whose policies come from bundles. */
-export interface FollowOptions {
-  /** What it was built with. */
-  deployment: Deployment
-  platform: Platform
-  flows: Flows
-  assemble: Assemble
-}
+import { type App, loggedFault } from '#functions/door/app.ts'
+import type { FollowOptions, Keeper } from './keeper.ts'
 
 /**
  * The app of a deployment whose config has a `policyBundle`: every request is answered by the app of the policies that count when it comes,

@@ -1,6 +1,9 @@
-import type { App, Transport } from '#functions/app.ts'
-import type { Flows } from '#functions/compose.ts'
-import { parseDuration, timeLeftMs } from '#functions/deadline.ts'
+import type { PolicyBundleConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { App, Transport } from '#functions/door/app.ts'
+import { parseDuration, timeLeftMs } from '#functions/door/deadline.ts'
+import type { Assemble, Flows } from '#functions/door/flows.ts'
+import type { Platform } from '#functions/platform/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
@@ -12,13 +15,20 @@ import {
 } from '#shared/limits.ts'
 import { wait, withTimeout } from '#shared/registry/timeout.ts'
 import { type Accepted, acceptPayload, checkExpiry, isNewer } from './accept.ts'
-import type { PolicyBundleConfig } from './config.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleFault } from './faults.ts'
-import { fetchBundle, nameOf } from './fetch.ts'
-import type { FollowOptions } from './follow.ts'
 import { type BundleKey, bundleKey } from './key.ts'
 import { bundleRecord, type Outcome, outcomeOf } from './report.ts'
+import { fetchBundle, nameOf } from './source/fetch.ts'
+
+/** What an app is made of whose policies come from bundles. */
+export interface FollowOptions {
+  /** What it was built with. */
+  deployment: Deployment
+  platform: Platform
+  flows: Flows
+  assemble: Assemble
+}
 
 /** Answers requests by the policies that count when they come. */
 export interface Keeper {

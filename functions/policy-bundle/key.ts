@@ -1,12 +1,11 @@
-import type { Config } from '#functions/config.ts'
-import { kmsKeysFrom } from '#functions/kms-keys.ts'
-import { pinnedKms } from '#functions/kms-pinned.ts'
-import { kmsFrom, type Platform } from '#functions/ports.ts'
+import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
+import { kmsKeysFrom } from '#functions/platform/kms/keys.ts'
+import { pinnedKms } from '#functions/platform/kms/pinned.ts'
+import { kmsFrom, type Platform } from '#functions/platform/ports.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { importVerifyingKey, type VerifyingKey } from '#shared/signature/key.ts'
-import { publicKeyFromPem } from '#shared/signature/pem.ts'
-import type { PolicyBundleConfig } from './config.ts'
+import { importVerifyingKey, type VerifyingKey } from '#shared/signature/keys/key.ts'
+import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 
 /** The key that policy bundles are signed with. */
 export interface BundleKey {

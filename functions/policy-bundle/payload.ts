@@ -1,13 +1,12 @@
-import type { Config } from '#functions/config.ts'
-import { type PackedPolicies, unpackPolicies } from '#functions/deployment.ts'
-import { endpointsOf } from '#functions/endpoints.ts'
-import type { PinnedKeys } from '#functions/kms-pinned.ts'
+import type { Config, PinnedKeys } from '#functions/deployment/config.ts'
+import { type PackedPolicies, unpackPolicies } from '#functions/deployment/deployment.ts'
+import { endpointsOf } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
 import { MAX_POLICY_BUNDLE_VALUES } from '#shared/limits.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './faults.ts'
-import { policyFault } from './policy-shape.ts'
+import { policyFault } from './shape/policy.ts'
 
 /** DSSE payload type of a policy bundle. */
 export const PAYLOAD_TYPE = 'application/vnd.countersign.policies.v1+json'

@@ -1,5 +1,5 @@
 // What is counted in the log of each function, and what raises an alarm. Most numbers are in the lines of decisions as embedded metrics
-// (functions/metrics.ts); what these have no place for is counted here. Dashboard and alarms about more than one function: infra/stack.
+// (functions/door/metrics.ts); what these have no place for is counted here. Dashboard and alarms about more than one function: infra/stack.
 
 const NAMESPACE = `Countersign/\${sls:stage}`
 const TOPIC = `\${param:alarmTopicArn}`

@@ -7,7 +7,7 @@ export type Phase = (typeof PHASES)[number]
 /** What `infra/serverless/alarms.cjs` counts in the log of the functions, by stage and phase. */
 export type Counted = 'Inconclusive' | 'SealsAbsent' | 'SealsRefused' | 'RefusedCallers'
 
-/** What every decision's line carries (`functions/metrics.ts`), by stage, cluster, phase and verdict. */
+/** What every decision's line carries (`functions/door/metrics.ts`), by stage, cluster, phase and verdict. */
 export type Embedded = 'reviews' | 'ms' | 'registryCalls' | 'kmsCalls' | 'sealUsed' | 'faults'
 
 /** The sum of what is counted. */

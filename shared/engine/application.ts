@@ -1,9 +1,9 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { Subject } from '../policy/subject.ts'
 import { type Applied, applyConditions } from './evaluation.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { Inquiry } from './facts/inquiry.ts'
+import { learnNamespace } from './facts/namespace.ts'
 import type { Isolate } from './isolate.ts'
-import { learnNamespace } from './namespace.ts'
 import type { EngineCall } from './types.ts'
 
 /**

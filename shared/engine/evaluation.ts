@@ -6,11 +6,13 @@ import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { Subject } from '../policy/subject.ts'
-import { uncovered } from './call-parts.ts'
-import { type CallLedger, type Learned, newPass, type Pass, type Settled } from './calls.ts'
-import { describe } from './inconclusive.ts'
-import type { Inquiry } from './inquiry.ts'
-import { outage } from './outage.ts'
+import { uncovered } from './facts/call-parts.ts'
+import { describe } from './facts/inconclusive.ts'
+import type { Inquiry } from './facts/inquiry.ts'
+import { type CallLedger, newPass } from './facts/ledger.ts'
+import type { Learned, Settled } from './facts/settled.ts'
+import type { Pass } from './facts/types.ts'
+import { outage } from './messages/outage.ts'
 
 /** A check of a signature or an attestation that did not help, and why: for the people who read the denial. */
 export interface Reason {

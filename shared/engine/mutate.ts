@@ -14,17 +14,23 @@ import { decide } from '../policy/decide.ts'
 import { subjectOf } from '../policy/subject.ts'
 import { applyPolicies } from './application.ts'
 import { appliedPolicies } from './applied.ts'
-import { CallLedger } from './calls.ts'
 import { evaluateAll } from './evaluation.ts'
-import { inFirstWords, withPinningFailures } from './explaining.ts'
-import { lastingHandOver, openHandOver } from './hand-over.ts'
+import { isAtRest, keepDigests } from './existing/unchanged.ts'
+import { CallLedger } from './facts/ledger.ts'
+import { lastingHandOver, openHandOver } from './hand-over/open.ts'
+import { withEarlierWebhooks } from './hand-over/record.ts'
+import { sealFindings } from './hand-over/seal.ts'
 import type { Isolate } from './isolate.ts'
+import { inFirstWords, withPinningFailures } from './messages/explain.ts'
+import {
+  publicFault,
+  toRecord,
+  toResults,
+  unpinnedWarnings,
+  warningsOf,
+} from './messages/reporting.ts'
 import { pinImages } from './pinning.ts'
-import { publicFault, toRecord, toResults, unpinnedWarnings, warningsOf } from './reporting.ts'
 import { requireEvidence } from './required.ts'
-import { isAtRest, keepDigests } from './resting.ts'
-import { sealFindings } from './sealing.ts'
-import { withEarlierWebhooks } from './told.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
 
 /**
@@ -59,7 +65,7 @@ async function mutate(
   const selected = await isolate.select(request, call)
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
   const opened = await withEarlierWebhooks(await openHandOver(request, call, options), request)
-  inquiry.noteSilence(opened)
+  inquiry.noteSilence(opened.seal)
   const pinning = await pinImages(applied.policies, original, inquiry)
   const pinned = withPatches(request, pinning.patches)
   const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)

@@ -2,12 +2,12 @@ import type { JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError } from '../errors.ts'
 import { isPinned, pinPatches } from '../image/pin.ts'
 import { imagesOf } from '../policy/images.ts'
-import { isNewImage } from '../policy/new-images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { Subject } from '../policy/subject.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
-import type { Inquiry } from './inquiry.ts'
-import { unpinnedText } from './outage.ts'
+import { isNewImage } from '../policy/update/new-images.ts'
+import type { Inquiry } from './facts/inquiry.ts'
+import { unpinnedText } from './messages/outage.ts'
 
 /** Digests appended to images, and the images for which that was not possible. */
 export interface Pinning {

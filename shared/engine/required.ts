@@ -1,6 +1,6 @@
 import { runsImages, type Subject } from '../policy/subject.ts'
-import type { CallLedger } from './calls.ts'
 import type { Finding } from './evaluation.ts'
+import type { CallLedger } from './facts/ledger.ts'
 
 /**
  * The findings with `required` enforced (image-validating-policy.md 3.9): every matched image of a policy that passed must have been

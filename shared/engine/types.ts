@@ -1,6 +1,6 @@
 import type { Phase } from '../admission/response.ts'
 import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/types.ts'
-import type { AppliedPolicy } from './applied.ts'
+import type { AutogenConfig, CompiledPolicy, ValidationAction } from '../policy/types.ts'
 
 /** What was asked of the functions: one of the phases of a webhook, or to review images. */
 export type ReviewPhase = Phase | 'image-review'
@@ -33,4 +33,32 @@ export interface EngineDecision extends Decision {
 export interface ImagePolicyEngine {
   mutate(request: AdmissionRequest, call: EngineCall): Promise<EngineDecision>
   validate(request: AdmissionRequest, call: EngineCall): Promise<EngineDecision>
+}
+
+/** What is known of an image through one attestor, and from where: the seal, an earlier verdict of this isolate, or found out for this request. */
+export interface AppliedCheck {
+  image: string
+  attestor: string
+  attestation: string | undefined
+  status: 'verified' | 'rejected' | 'inconclusive'
+  from: 'sealed' | 'cached' | 'live'
+}
+
+/** One policy that was applied to a request, and what it found. Plain data: nothing of it changes after the decision. */
+export interface AppliedPolicy {
+  /** `name`, or `namespace/name` of a namespaced policy. */
+  policy: string
+  kind: CompiledPolicy['kind']
+  autogen: AutogenConfig | undefined
+  policyHash: string
+  validationActions: readonly ValidationAction[]
+  /** `warn`: not applied, because its match conditions failed and its failurePolicy is Ignore. */
+  status: 'pass' | 'fail' | 'error' | 'skip' | 'warn'
+  message: string
+  auditAnnotations: Readonly<Record<string, string>>
+  /** The matched images, empty where they could not be found out. */
+  images: readonly string[]
+  checks: readonly AppliedCheck[]
+  /** Exceptions that were used, `namespace/name`. */
+  exceptions: readonly string[]
 }

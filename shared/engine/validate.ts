@@ -3,20 +3,20 @@ import { denied } from '../admission/response.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
 import { isPinned } from '../image/pin.ts'
-import { bringsImages } from '../policy/new-images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type Subject, subjectOf } from '../policy/subject.ts'
+import { bringsImages } from '../policy/update/new-images.ts'
 import { applyPolicies } from './application.ts'
-import { CallLedger } from './calls.ts'
 import { evaluateAll } from './evaluation.ts'
+import type { Inquiry } from './facts/inquiry.ts'
+import { CallLedger } from './facts/ledger.ts'
 import {
   emptyHandOver,
   isHandedOver,
   openHandOver,
   strictRefusal,
   unevaluated,
-} from './hand-over.ts'
-import type { Inquiry } from './inquiry.ts'
+} from './hand-over/open.ts'
 import type { Isolate } from './isolate.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
@@ -56,7 +56,7 @@ async function validate(
   if (refusal !== undefined) return denied(refusal)
   const handOver =
     policies.length > 0 ? await openHandOver(request, call, options) : emptyHandOver('unused')
-  inquiry.noteSilence(handOver)
+  inquiry.noteSilence(handOver.seal)
   const missing = isStrict ? unevaluated(policies, handOver) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const isSealed = (image: string) => isStrict && canBeSealed(image, subject)
@@ -70,10 +70,10 @@ async function validate(
   }
   const found = requireEvidence([...settled, ...missing, ...evaluated], subject, ledger)
   if (found.every(({ status }) => status === 'pass')) return verdictOn(found, inquiry, handOver.use)
-  const { explain } = await import('./explaining.ts')
+  const { explain } = await import('./messages/explain.ts')
   const findings = await explain(found, { request, call, options, handOver, inquiry })
   if (isNew) return verdictOn(findings, inquiry, handOver.use)
-  const { markStanding } = await import('./standing.ts')
+  const { markStanding } = await import('./existing/prior-failures.ts')
   const standing = { ledger, inquiry, now: options.now, counting: call.exceptions }
   return verdictOn(await markStanding(findings, subject, standing), inquiry, handOver.use)
 }
@@ -91,11 +91,11 @@ async function concernedOf(
 ): Promise<readonly PreparedPolicy[]> {
   let concerned = selected
   if (isKept(subject.request)) {
-    const { withoutJudgedPods } = await import('./controlled.ts')
+    const { withoutJudgedPods } = await import('./existing/controlled.ts')
     concerned = await withoutJudgedPods(selected, subject, call, isolate, inquiry)
   }
   if (isNew || concerned.length === 0) return concerned
-  const { isAffected } = await import('../policy/affected.ts')
+  const { isAffected } = await import('../policy/update/affected.ts')
   return concerned.filter((each) => isAffected(each, subject))
 }
 

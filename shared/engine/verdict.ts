@@ -4,9 +4,9 @@ import type { AdmissionError } from '../errors.ts'
 import { decide } from '../policy/decide.ts'
 import { appliedPolicies } from './applied.ts'
 import type { Finding } from './evaluation.ts'
-import type { SealUse } from './hand-over.ts'
-import type { Inquiry } from './inquiry.ts'
-import { publicFault, toRecord, toResults, warningsOf } from './reporting.ts'
+import type { Inquiry } from './facts/inquiry.ts'
+import type { SealUse } from './hand-over/open.ts'
+import { publicFault, toRecord, toResults, warningsOf } from './messages/reporting.ts'
 import type { EngineDecision } from './types.ts'
 
 /** The decision that follows from everything policies found about a request. `seal` says how its seal was used. */

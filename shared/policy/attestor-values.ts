@@ -1,5 +1,5 @@
-import type { Activation, Frame } from '../cel/frame.ts'
-import type { Program } from '../cel/program.ts'
+import type { Activation, Frame } from '../cel/run/frame.ts'
+import type { Program } from '../cel/run/program.ts'
 import { CelError } from '../cel/values.ts'
 import { MAX_ATTESTOR_TEXT_CHARS } from '../limits.ts'
 import { AttestorValue, type Material } from './image-library.ts'

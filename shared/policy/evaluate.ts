@@ -1,17 +1,17 @@
 import { isMirrorPod } from '../admission/patchable.ts'
-import type { Activation } from '../cel/frame.ts'
-import type { Program } from '../cel/program.ts'
+import type { Activation } from '../cel/run/frame.ts'
+import type { Program } from '../cel/run/program.ts'
+import { Variables } from '../cel/run/variables.ts'
 import type { Budget, Host } from '../cel/types.ts'
-import { Variables } from '../cel/variables.ts'
 import { CEL_MATCH_CONDITIONS_COST, CEL_POLICY_COST } from '../limits.ts'
 import { failsOpen } from './decide.ts'
 import type { PartialExemption } from './exemption.ts'
 import { COUNTS } from './image-library.ts'
 import { hasDigest, imagesOf, matchesImage } from './images.ts'
-import { isNewImage } from './new-images.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
 import { runsImages, type Subject } from './subject.ts'
+import { isNewImage } from './update/new-images.ts'
 
 /** Whether a policy that is about the request, unless its namespace says otherwise, is to be applied to it. */
 export type ConditionsResult =

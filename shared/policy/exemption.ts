@@ -1,14 +1,15 @@
-import type { Program } from '../cel/program.ts'
+import type { Program } from '../cel/run/program.ts'
 import type { Budget, Host } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import { CEL_MATCH_CONDITIONS_COST } from '../limits.ts'
 import { failsOpen } from './decide.ts'
-import { compileGlob, type Glob } from './glob.ts'
-import { type ImagesResult, TAG_CALL } from './images.ts'
+import { compileGlob } from './glob.ts'
+import { TAG_CALL } from './image-library.ts'
+import type { Glob } from './plain-glob.ts'
 import type { Subject } from './subject.ts'
-import type { CompiledException, CompiledPolicy } from './types.ts'
+import type { CompiledException, CompiledPolicy, ImagesResult } from './types.ts'
 
 /** What the exceptions of a policy say about one request. */
 export type Exemption =

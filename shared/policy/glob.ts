@@ -2,8 +2,6 @@ import { AdmissionError } from '../errors.ts'
 import { MAX_GLOB_CHARS } from '../limits.ts'
 import { type Glob, plainGlob } from './plain-glob.ts'
 
-export type { Glob } from './plain-glob.ts'
-
 /** A compiled glob. Throws `POLICY_INVALID` with the place of the fault when the pattern is not one. */
 export function compileGlob(pattern: string): Glob {
   if (pattern === '') throw fault(pattern, 'the pattern is empty')

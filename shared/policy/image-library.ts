@@ -1,7 +1,7 @@
-import type { Frame } from '../cel/frame.ts'
-import { callHost } from '../cel/host.ts'
-import type { Library } from '../cel/implementation.ts'
-import { instance, list, overload, string } from '../cel/implementation.ts'
+import type { Frame } from '../cel/run/frame.ts'
+import { callHost } from '../cel/run/host.ts'
+import type { Library } from '../cel/run/implementation.ts'
+import { instance, list, overload, string } from '../cel/run/implementation.ts'
 import { CelError, type CelResult, type CelValue, Opaque } from '../cel/values.ts'
 import { AdmissionError } from '../errors.ts'
 import { isReference, parseReference } from '../image/reference.ts'
@@ -124,3 +124,6 @@ function verify(
 function imageData(reference: string, frame: Frame): CelResult {
   return callHost(frame, 'getImageData', [reference])
 }
+
+/** The host call that tells whether the tag of `image:tag@digest` means that digest now. No expression can make it. */
+export const TAG_CALL = 'resolveTag'

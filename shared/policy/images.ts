@@ -1,4 +1,4 @@
-import { Program } from '../cel/program.ts'
+import { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
@@ -7,25 +7,10 @@ import { CEL_POLICY_COST, MAX_IMAGES, MAX_REFERENCE_CHARS } from '../limits.ts'
 import type { Glob } from './plain-glob.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import type { Subject } from './subject.ts'
-
-/** The host call that tells whether the tag of `image:tag@digest` means that digest now. No expression can make it. */
-export const TAG_CALL = 'resolveTag'
+import type { ImagesResult } from './types.ts'
 
 /** Whether an image is one that the policy is about. */
 export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error'; message: string }
-
-/** The images of a request that a policy is about. */
-export type ImagesResult =
-  | {
-      status: 'ok'
-      /** The CEL variable `images`: every extractor, with the matched images only. */
-      map: Readonly<Record<string, readonly string[]>>
-      /** Every matched image once. */
-      all: readonly string[]
-      /** Matched images that are exempt and so in neither, each with its exception; only where an exception is about images. */
-      exempted?: ReadonlyMap<string, string>
-    }
-  | { status: 'error'; message: string }
 
 /**
  * The matched images of a request: the containers of a Pod template and the policy's own extractors, filtered by

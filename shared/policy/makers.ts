@@ -1,4 +1,4 @@
-import { allChainsOf } from '../cel/ranges.ts'
+import { allChainsOf } from '../cel/chains.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import type { CompiledException, CompiledPolicy } from './types.ts'
 

@@ -1,12 +1,12 @@
 import type { Node } from '../cel/ast.ts'
-import { isBuiltIn } from '../cel/call.ts'
-import { type Costs, plainCosts } from '../cel/cost.ts'
-import type { Activation } from '../cel/frame.ts'
-import type { Library } from '../cel/implementation.ts'
-import { plainLibrary } from '../cel/plain-library.ts'
-import { type PlanOptions, planWith } from '../cel/planner.ts'
-import type { Program } from '../cel/program.ts'
-import { loadRegex } from '../cel/regex.ts'
+import { plainLibrary } from '../cel/library/tiers/plain.ts'
+import { loadRegex } from '../cel/regex/load.ts'
+import { isBuiltIn } from '../cel/run/call.ts'
+import { type Costs, plainCosts } from '../cel/run/cost/standard.ts'
+import type { Activation } from '../cel/run/frame.ts'
+import type { Library } from '../cel/run/implementation.ts'
+import { type PlanOptions, planWith } from '../cel/run/plan/planner.ts'
+import type { Program } from '../cel/run/program.ts'
 import { childrenOf } from '../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
@@ -88,17 +88,17 @@ export async function runtimeFor(expressions: readonly CheckedExpression[]): Pro
 
 /** With only `plainLibrary` nothing is called that these are about. */
 async function loadCosts(): Promise<Costs> {
-  return (await import('../cel/cost-kubernetes.ts')).kubernetesCosts
+  return (await import('../cel/run/cost/kubernetes.ts')).kubernetesCosts
 }
 
 /** The smallest library that has every function of the expressions, or undefined when what is always there has them. */
 async function libraryFor(expressions: readonly CheckedExpression[]): Promise<Library | undefined> {
   const isEnough = (library: Library) => expressions.every(({ ast }) => isWithin(library, ast))
   if (isEnough(ALWAYS)) return undefined
-  const { coreLibrary } = await import('../cel/core-library.ts')
+  const { coreLibrary } = await import('../cel/library/tiers/core.ts')
   if (isEnough({ ...coreLibrary, ...IMAGE_LIBRARY })) return coreLibrary
   const [{ kyvernoLibrary }, { kyvernoFunctions }] = await Promise.all([
-    import('../cel/kyverno-library.ts'),
+    import('../cel/library/tiers/kyverno.ts'),
     import('../cel/library/kyverno.ts'),
   ])
   const kyverno = { ...kyvernoLibrary, ...kyvernoFunctions }

@@ -1,6 +1,6 @@
 import type { AdmissionRequest, JsonObject } from '../admission/types.ts'
-import type { Activation } from '../cel/frame.ts'
 import { KYVERNO_CONTEXT_VALUES } from '../cel/library/kyverno-context.ts'
+import type { Activation } from '../cel/run/frame.ts'
 import { CelError } from '../cel/values.ts'
 import { AdmissionError } from '../errors.ts'
 import { type ImageChange, imageChange } from '../image/change.ts'

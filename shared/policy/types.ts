@@ -181,3 +181,24 @@ export interface PolicyFault {
   path: string
   message: string
 }
+
+/** What the operator's config says about exceptions. */
+export interface ExceptionOptions {
+  /** The namespaces that may hold exceptions; `*` is all of them, as no list is. */
+  namespaces?: readonly string[]
+  /** An exception reaches namespaced policies of every namespace, as in Kyverno. */
+  crossNamespace?: boolean
+}
+
+/** The images of a request that a policy is about. */
+export type ImagesResult =
+  | {
+      status: 'ok'
+      /** The CEL variable `images`: every extractor, with the matched images only. */
+      map: Readonly<Record<string, readonly string[]>>
+      /** Every matched image once. */
+      all: readonly string[]
+      /** Matched images that are exempt and so in neither, each with its exception; only where an exception is about images. */
+      exempted?: ReadonlyMap<string, string>
+    }
+  | { status: 'error'; message: string }

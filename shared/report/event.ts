@@ -1,6 +1,5 @@
 import type { AdmissionRequest, JsonObject, Operation } from '../admission/types.ts'
-import type { AppliedPolicy } from '../engine/applied.ts'
-import type { EngineDecision, ReviewPhase } from '../engine/types.ts'
+import type { AppliedPolicy, EngineDecision, ReviewPhase } from '../engine/types.ts'
 import { pinnedDigest } from '../image/pin.ts'
 import { getOwn, isJsonObject } from '../json.ts'
 import { MAX_EVENT_PROPERTIES, MAX_RECORDED, MAX_RECORDED_CHARS } from '../limits.ts'

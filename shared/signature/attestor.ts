@@ -1,9 +1,9 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { canonicalJson, type JsonValue } from '../json.ts'
-import { importVerifyingKey } from './key.ts'
-import { parseKmsReference } from './kms-reference.ts'
-import { publicKeyFromPem } from './pem.ts'
+import { importVerifyingKey } from './keys/key.ts'
+import { parseKmsReference } from './keys/kms-reference.ts'
+import { publicKeyFromPem } from './keys/pem.ts'
 import type { CosignKeyAttestor, HashAlgorithm } from './types.ts'
 
 /** What every `attestors[].cosign` of a policy may have beside its signer. */

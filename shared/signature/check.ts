@@ -1,13 +1,14 @@
 import type { Cache } from '../cache.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
-import { quote, type SignedContent } from './content.ts'
-import type { Checked } from './examine.ts'
-import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from './key.ts'
-import type { KmsKeys } from './kms.ts'
-import { publicKeyFromPem } from './pem.ts'
+import type { SignedContent } from './content.ts'
+import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from './keys/key.ts'
+import type { KmsKeys } from './keys/kms.ts'
+import { publicKeyFromPem } from './keys/pem.ts'
+import type { Checked } from './layouts/examine.ts'
 import type { SigstoreMaterial } from './sigstore/attestor.ts'
 import type { SigstoreSigner } from './sigstore/types.ts'
 import type { CheckStep, CosignAttestor, CosignKeyAttestor, HashAlgorithm } from './types.ts'
+import { quote } from './untrusted.ts'
 
 /** Finds out whether the attestor made a signature. Never rejects. */
 export type Check = (content: SignedContent) => Promise<Checked>

@@ -1,7 +1,7 @@
 import { type Bytes, concat, fromBase64, utf8 } from '../bytes.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_BLOB_BYTES } from '../limits.ts'
-import { dig, malformed, quote, readSignature } from './content.ts'
+import { dig, malformed, quote, readSignature } from './untrusted.ts'
 
 /** Payload type of an in-toto statement. */
 export const IN_TOTO = 'application/vnd.in-toto+json'

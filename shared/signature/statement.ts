@@ -1,7 +1,7 @@
 import type { Bytes } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
-import { dig, digestHex, malformed, quote, readJson } from './content.ts'
+import { dig, digestHex, malformed, quote, readJson } from './untrusted.ts'
 
 /** Predicate type of the statement that signs an image; every other type is an attestation, not a signature. */
 export const SIGN_PREDICATE = 'https://sigstore.dev/cosign/sign/v1'

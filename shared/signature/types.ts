@@ -3,7 +3,6 @@ import type { AdmissionError } from '../errors.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { RegistrySession, ResolvedImage } from '../registry/types.ts'
 import type { RevocationMode } from './revocation/types.ts'
-import type { Identity } from './sigstore/types.ts'
 
 export type HashAlgorithm = 'sha256' | 'sha384' | 'sha512'
 
@@ -217,4 +216,21 @@ export interface Verifier {
   ): Promise<Bytes>
   /** KMS requests made so far by this isolate. */
   readonly kmsCalls: number
+}
+
+/** Whom a policy trusts: an issuer of identity tokens AND a subject, each exact or as a RegExp. */
+export interface Identity {
+  /** The whole issuer. */
+  issuer?: string
+  /** RE2. As in Go and cosign it may match anywhere in the issuer: write `^…$` for all of it. */
+  issuerRegExp?: string
+  /** The whole of one of the certificate's names. */
+  subject?: string
+  /** RE2. As in Go and cosign it may match anywhere in a name: write `^…$` for all of it. */
+  subjectRegExp?: string
+  /**
+   * Values of Fulcio's certificate extensions, the whole of each, by name (`githubWorkflowRepository`, `sourceRepositoryURI`) or dotted
+   * object identifier (`1.3.6.1.4.1.57264.1.12`).
+   */
+  extensions?: Readonly<Record<string, string>>
 }

@@ -1,6 +1,14 @@
 import { fromBase64, fromUtf8 } from '../bytes.ts'
-import { isSubdomain } from '../policy/names.ts'
-import { integer, object, optional, required, type Shape, text, words } from '../policy/shape.ts'
+import { isSubdomain } from '../policy/document/names.ts'
+import {
+  integer,
+  object,
+  optional,
+  required,
+  type Shape,
+  text,
+  words,
+} from '../policy/document/shape.ts'
 
 const FORMAT = 'desired format: https://host[/path]'
 const URL_PARTS =

@@ -1,6 +1,6 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
-import { compile } from '../cel/compile.ts'
-import { loadRegex } from '../cel/regex.ts'
+import { compile } from '../cel/compile/compile.ts'
+import { loadRegex } from '../cel/regex/load.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../outcome/annotation.ts'
 import { compareTexts, type LabelSelector } from '../policy/types.ts'
 import { webhookEnvironment } from './conditions.ts'

@@ -1,5 +1,5 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
-import type { Environment } from '../cel/environment.ts'
+import type { Environment } from '../cel/compile/environment.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { offloadedConditions } from './conditions.ts'

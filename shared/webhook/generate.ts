@@ -1,4 +1,4 @@
-import { loadRegex } from '../cel/regex.ts'
+import { loadRegex } from '../cel/regex/load.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
   MAX_TIMEOUT_SECONDS,

@@ -1,4 +1,4 @@
-import { isKnownNamespaced } from '../policy/impossible.ts'
+import { isKnownNamespaced } from '../policy/document/impossible.ts'
 import { type CompiledPolicy, compareTexts, type ResourceRule } from '../policy/types.ts'
 import type { WebhookRule } from './types.ts'
 

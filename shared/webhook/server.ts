@@ -1,6 +1,6 @@
 import { compareTexts } from '../policy/types.ts'
 import { type CallerCredential, userOf } from './caller.ts'
-import { IMAGE_POLICY_PLUGIN, type ImagePolicy } from './image-policy.ts'
+import { IMAGE_POLICY_PLUGIN, type ImagePolicy } from './image-review.ts'
 import type { WebhookTarget } from './types.ts'
 
 /** What an API server is started with. */

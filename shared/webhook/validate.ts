@@ -1,11 +1,11 @@
-import { compile } from '../cel/compile.ts'
-import type { Environment } from '../cel/environment.ts'
+import { compile } from '../cel/compile/compile.ts'
+import type { Environment } from '../cel/compile/environment.ts'
 import type { RegexEngine } from '../cel/types.ts'
 import type { Fault } from '../errors.ts'
 import { MAX_MATCH_CONDITIONS, MAX_TIMEOUT_SECONDS } from '../limits.ts'
-import { labelSelector, names, resources } from '../policy/constraints.ts'
-import { named } from '../policy/metadata.ts'
-import { isLabelValue, isQualifiedName, isSubdomain } from '../policy/names.ts'
+import { labelSelector, names, resources } from '../policy/document/constraints.ts'
+import { named } from '../policy/document/metadata.ts'
+import { isLabelValue, isQualifiedName, isSubdomain } from '../policy/document/names.ts'
 import {
   expression,
   Faults,
@@ -23,7 +23,7 @@ import {
   required,
   type Shape,
   text,
-} from '../policy/shape.ts'
+} from '../policy/document/shape.ts'
 import { clientConfig } from './client-config.ts'
 import { webhookEnvironment } from './conditions.ts'
 

@@ -1,4 +1,4 @@
-import { covers, isKnownNamespaced } from '../policy/impossible.ts'
+import { covers, isKnownNamespaced } from '../policy/document/impossible.ts'
 import type { CompiledPolicy, ResourceRule } from '../policy/types.ts'
 
 /** Resources of these are the same objects in another group (kubernetes-admission.md 2.2). */

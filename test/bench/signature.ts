@@ -1,6 +1,6 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { type Bytes, utf8 } from '#shared/bytes.ts'
-import { importVerifyingKey } from '#shared/signature/key.ts'
+import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'

@@ -1,5 +1,5 @@
-import type { OverloadDeclaration } from '#shared/cel/declarations.ts'
-import { policyEnvironment, REFUSED_CALLS } from '#shared/policy/environment.ts'
+import type { OverloadDeclaration } from '#shared/cel/compile/declare/declaration.ts'
+import { policyEnvironment, REFUSED_CALLS } from '#shared/policy/compile/environment.ts'
 import { ARGUMENTS, sampleOf } from './cel-samples.ts'
 
 /** A call of one overload. */

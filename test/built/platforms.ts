@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import type { BundleName } from '#functions/cli/bundle.ts'
+import type { BundleName } from '#functions/cli/build/functions.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { Surroundings } from '#test/fakes/runtime.ts'

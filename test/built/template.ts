@@ -1,7 +1,7 @@
 import { link, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { type BundleName, bundleFunctions } from '#functions/cli/bundle.ts'
-import { type Deployment, formatDeployment } from '#functions/deployment.ts'
+import { type BundleName, bundleFunctions } from '#functions/cli/build/functions.ts'
+import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 
 /** Writes the bundles of a deployment into a folder. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { toCelRequest } from '#functions/cli/cel/request.ts'
 import { type CelRecord, CelSession } from '#functions/cli/cel/session.ts'
-import { sameTagged, type TaggedValue } from '#shared/cel/tagged.ts'
+import { sameTagged, type TaggedValue } from '#shared/cel/library/tagged.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { KUBERNETES_DEVIATIONS, SPEC_DEVIATIONS } from '#test/conformance/cel-deviations.ts'
 

@@ -1,4 +1,4 @@
-import type { Signer } from '#functions/local/signer.ts'
+import type { Signer } from '#functions/local/publish/signer.ts'
 import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
 import { type Minted, mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'

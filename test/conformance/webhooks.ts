@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { canonicalJson, isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
-import { loadPolicies } from '#shared/policy/load.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import type { WebhookOptions } from '#shared/webhook/types.ts'
 import { parseYaml } from '#shared/yaml.ts'

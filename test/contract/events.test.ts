@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type Received, startSink } from '#test/fakes/sink.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
-import { type Received, startSink } from '../functions/sinks/sink-server.ts'
 import { startLambda } from '../lambda.ts'
 import { startWorker } from '../workerd.ts'
 import { deploymentOf, ENV, type Served, serve, TOKEN } from './deploy.ts'

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startVault, type VaultEmulator } from '#functions/local/vault.ts'
+import { startVault, type VaultEmulator } from '#test/fakes/vault/server.ts'
 import { bothPhases } from './app.ts'
 import { ENV } from './deploy.ts'
 import { opened, TARGETS } from './targets.ts'

@@ -1,9 +1,9 @@
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/image.ts'
-import { pushReferrer } from '#functions/local/push.ts'
-import { type LocalRegistry, startRegistry } from '#functions/local/registry.ts'
+import { pushImage } from '#functions/local/publish/image.ts'
+import { pushReferrer } from '#functions/local/publish/push.ts'
+import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import { type EnvelopeOptions, mintEnvelope } from '#test/fakes/notary.ts'
 import {
   askAt,

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { signerOf } from '#functions/cli/policy-bundle/sign.ts'
-import { payloadOf, signedBundle } from '#functions/cli/policy-bundle/write.ts'
-import type { Config } from '#functions/config.ts'
-import { createDeployment } from '#functions/create-deployment.ts'
-import type { Deployment } from '#functions/deployment.ts'
-import { type KmsEmulator, startKms } from '#functions/local/kms.ts'
-import { type ObjectStore, startObjects } from '#functions/local/objects.ts'
+import { signerOf } from '#functions/cli/bundle/sign.ts'
+import { payloadOf, signedBundle } from '#functions/cli/bundle/write.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
+import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import {
   bundleOf,
   configWith,

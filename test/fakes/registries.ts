@@ -1,4 +1,4 @@
-import { type LocalRegistry, startRegistry } from '#functions/local/registry.ts'
+import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
 /** Registries in this process that answer under the names of others: `ghcr.io` and whatever else an image is called. */

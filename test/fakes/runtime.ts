@@ -1,10 +1,14 @@
-import { type Deployment, formatDeployment, parseDeployment } from '#functions/deployment.ts'
-import { nodeHash } from '#functions/hash-node.ts'
+import { createMutateApp } from '#functions/apps/mutate.ts'
+import { createValidateApp } from '#functions/apps/validate.ts'
+import {
+  type Deployment,
+  formatDeployment,
+  parseDeployment,
+} from '#functions/deployment/deployment.ts'
+import { startNodeServer } from '#functions/entries/node.ts'
 import type { DevCertificates } from '#functions/local/tls.ts'
-import { createMutateApp } from '#functions/mutate.ts'
-import { startNodeServer } from '#functions/node.ts'
-import type { Platform } from '#functions/ports.ts'
-import { createValidateApp } from '#functions/validate.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
+import type { Platform } from '#functions/platform/ports.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import type { FetchPort } from '#shared/ports.ts'

@@ -1,6 +1,6 @@
-import type { Environment } from '#shared/cel/environment.ts'
-import type { Signature } from '#shared/cel/functions.ts'
-import { instantiate, Substitution } from '#shared/cel/infer.ts'
+import { instantiate, Substitution } from '#shared/cel/compile/check/infer.ts'
+import type { Environment } from '#shared/cel/compile/environment.ts'
+import type { Signature } from '#shared/cel/compile/signatures.ts'
 import {
   BOOL,
   BYTES,
@@ -19,7 +19,7 @@ import {
   TIMESTAMP,
   type Type,
   UINT,
-} from '#shared/cel/type.ts'
+} from '#shared/cel/compile/type.ts'
 import { literal, TYPE_NAMES } from '#test/generator/literals.ts'
 import type { Random } from '#test/generator/random.ts'
 

@@ -1,12 +1,11 @@
-import { compile, formatIssues, parseOnly } from '#shared/cel/compile.ts'
-import type { Environment } from '#shared/cel/environment.ts'
-import type { Activation } from '#shared/cel/frame.ts'
-import type { Library } from '#shared/cel/implementation.ts'
-import { plan } from '#shared/cel/plan.ts'
-import { print } from '#shared/cel/print.ts'
-import type { Outcome } from '#shared/cel/program.ts'
-import { toTagged } from '#shared/cel/tagged.ts'
-import { DYN, isDyn, isOptional, type Type } from '#shared/cel/type.ts'
+import { compile, formatIssues, parseOnly } from '#shared/cel/compile/compile.ts'
+import type { Environment } from '#shared/cel/compile/environment.ts'
+import { DYN, isDyn, isOptional, type Type } from '#shared/cel/compile/type.ts'
+import { toTagged } from '#shared/cel/library/tagged.ts'
+import type { Activation } from '#shared/cel/run/frame.ts'
+import type { Library } from '#shared/cel/run/implementation.ts'
+import { plan } from '#shared/cel/run/plan/profile.ts'
+import type { Outcome } from '#shared/cel/run/program.ts'
 import type {
   CheckedExpression,
   CompileResult,
@@ -14,8 +13,9 @@ import type {
   Profile,
   RegexEngine,
 } from '#shared/cel/types.ts'
-import { sameTree } from '#shared/cel/unexpand.ts'
 import { type CelValue, isList, isMap, mapEntries, Optional, typeName } from '#shared/cel/values.ts'
+import { print } from '#test/fakes/cel/print.ts'
+import { sameTree } from '#test/fakes/cel/unexpand.ts'
 
 /** Where expressions are compiled and run. */
 export interface Setting {

@@ -1,14 +1,20 @@
-import { type FunctionDeclaration, fn, member, overload } from '#shared/cel/declarations.ts'
-import { ADMISSION_VARIABLES } from '#shared/cel/declare/admission.ts'
-import { KYVERNO_PORTS, KYVERNO_TYPES } from '#shared/cel/declare/kyverno.ts'
-import { createEnvironment, type Environment } from '#shared/cel/environment.ts'
-import type { Library } from '#shared/cel/implementation.ts'
-import { kubernetesLibrary, kyvernoLibrary, specLibrary } from '#shared/cel/libraries.ts'
+import { ADMISSION_VARIABLES } from '#shared/cel/compile/declare/admission.ts'
+import {
+  type FunctionDeclaration,
+  fn,
+  member,
+  overload,
+} from '#shared/cel/compile/declare/declaration.ts'
+import { KYVERNO_PORTS, KYVERNO_TYPES } from '#shared/cel/compile/declare/kyverno.ts'
+import { createEnvironment, type Environment } from '#shared/cel/compile/environment.ts'
 import { kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
 import { KYVERNO } from '#shared/cel/library/kyverno-context.ts'
 import { kyvernoHostFunctions } from '#shared/cel/library/kyverno-host.ts'
+import { kubernetesLibrary, kyvernoLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { specLibrary } from '#shared/cel/library/tiers/spec.ts'
+import type { Library } from '#shared/cel/run/implementation.ts'
 import type { Profile, RegexEngine, TypeName } from '#shared/cel/types.ts'
-import { PURE_FUNCTIONS } from '#shared/policy/environment.ts'
+import { PURE_FUNCTIONS } from '#shared/policy/compile/environment.ts'
 import { IMAGE_LIBRARY } from '#shared/policy/image-library.ts'
 import type { SpecFunction, SpecRequest } from './request.ts'
 

@@ -1,10 +1,10 @@
-import { countedFaults, readText } from '#functions/files.ts'
+import { countedFaults, readText } from '#functions/config/files.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
-import type { Io } from '../io.ts'
+import type { Io } from '../common/io.ts'
 
 /** The one object in a YAML or JSON file, `-` being standard input. Throws `YAML_INVALID` with the place of what is wrong. */
 export async function readObject(io: Io, file: string): Promise<JsonValue> {

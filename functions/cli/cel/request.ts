@@ -1,4 +1,4 @@
-import { fromTagged } from '#shared/cel/tagged.ts'
+import { fromTagged } from '#shared/cel/library/tagged.ts'
 import type { Profile, TypeName } from '#shared/cel/types.ts'
 import type { CelValue } from '#shared/cel/values.ts'
 import { AdmissionError } from '#shared/errors.ts'

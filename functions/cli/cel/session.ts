@@ -1,14 +1,15 @@
 import { Cache } from '#shared/cache.ts'
-import { compile, compileUnchecked, formatIssues } from '#shared/cel/compile.ts'
-import { compose } from '#shared/cel/composition.ts'
-import type { Environment } from '#shared/cel/environment.ts'
-import type { Activation } from '#shared/cel/frame.ts'
+import { compile, compileUnchecked, formatIssues } from '#shared/cel/compile/compile.ts'
+import { compose } from '#shared/cel/compile/composition.ts'
+import type { Environment } from '#shared/cel/compile/environment.ts'
 import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
-import { plan } from '#shared/cel/plan.ts'
-import type { Outcome, Program } from '#shared/cel/program.ts'
-import { loadRegex } from '#shared/cel/regex.ts'
+import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
+import { loadRegex } from '#shared/cel/regex/load.ts'
 import { releasePlan } from '#shared/cel/release/plan.ts'
-import { type TaggedValue, toTagged } from '#shared/cel/tagged.ts'
+import type { Activation } from '#shared/cel/run/frame.ts'
+import { plan } from '#shared/cel/run/plan/profile.ts'
+import type { Outcome, Program } from '#shared/cel/run/program.ts'
+import { type NamedProgram, Variables } from '#shared/cel/run/variables.ts'
 import type {
   CompileResult,
   Host,
@@ -17,7 +18,6 @@ import type {
   RegexEngine,
   TypeName,
 } from '#shared/cel/types.ts'
-import { type NamedProgram, Variables } from '#shared/cel/variables.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { CEL_KEPT_CHARS, CEL_KEPT_PROGRAMS } from '#shared/limits.ts'
 import {

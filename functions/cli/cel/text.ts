@@ -1,8 +1,8 @@
 import { fromBase64 } from '#shared/bytes.ts'
-import { formatIssues } from '#shared/cel/compile.ts'
-import type { TaggedValue } from '#shared/cel/tagged.ts'
+import { formatIssues } from '#shared/cel/compile/compile.ts'
+import type { TaggedValue } from '#shared/cel/library/tagged.ts'
 import type { Issue } from '#shared/cel/types.ts'
-import type { Io } from '../io.ts'
+import type { Io } from '../common/io.ts'
 import type { CelAnswer } from './session.ts'
 
 /** What became of an expression, for people: the value or what is wrong and where, then the type and the cost. */

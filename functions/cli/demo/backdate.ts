@@ -1,4 +1,4 @@
-import { toAdmissionRequest } from '#functions/local/submission.ts'
+import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import { annotationOf, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { sealContext } from '#shared/outcome/context.ts'

@@ -1,5 +1,5 @@
-import { nodeHash } from '#functions/hash-node.ts'
-import { toAdmissionRequest } from '#functions/local/submission.ts'
+import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import { fromBase64Url, fromUtf8, utf8 } from '#shared/bytes.ts'
 import {

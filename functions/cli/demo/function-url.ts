@@ -1,6 +1,6 @@
 import { Hono } from 'hono/tiny'
-import type { App } from '#functions/app.ts'
-import type { HttpEvent, HttpResult } from '#functions/lambda.ts'
+import type { App } from '#functions/door/app.ts'
+import type { HttpEvent, HttpResult } from '#functions/entries/lambda/handler.ts'
 
 /** What a Function URL does: a request becomes an event, and the function's result the response. */
 export function functionUrl(invoke: (event: HttpEvent) => Promise<HttpResult>): App {

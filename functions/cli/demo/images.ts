@@ -1,14 +1,14 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { keylessSigner } from '#functions/local/evidence.ts'
-import { pushImage } from '#functions/local/image.ts'
-import type { PushTarget } from '#functions/local/push.ts'
-import type { LocalRegistry } from '#functions/local/registry.ts'
-import { attest, signImage } from '#functions/local/sign.ts'
-import { localSigner, type Signer } from '#functions/local/signer.ts'
+import { keylessSigner } from '#functions/local/publish/evidence.ts'
+import { pushImage } from '#functions/local/publish/image.ts'
+import type { PushTarget } from '#functions/local/publish/push.ts'
+import { attest, signImage } from '#functions/local/publish/sign.ts'
+import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
+import type { LocalRegistry } from '#functions/local/registry/server.ts'
 import type { LocalSigstore } from '#functions/local/sigstore/authority.ts'
 import type { JsonValue } from '#shared/json.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
-import { signatureTag } from '#shared/signature/cosign.ts'
+import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 
 /** An image in the demo's registry. */
 export interface DemoImage {

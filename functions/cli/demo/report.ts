@@ -1,8 +1,8 @@
-import type { Admission, WebhookCall } from '#functions/local/apiserver.ts'
-import type { ImageReviewCall } from '#functions/local/image-policy.ts'
+import type { ImageReviewCall } from '#functions/local/apiserver/image-review.ts'
+import type { Admission, WebhookCall } from '#functions/local/apiserver/server.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
-import type { Io } from '../io.ts'
+import type { Io } from '../common/io.ts'
 import { imagesOf } from './pod.ts'
 import type { Act, Played } from './scenario.ts'
 

@@ -1,4 +1,4 @@
-import type { Admission, Phase, WebhookCall } from '#functions/local/apiserver.ts'
+import type { Admission, Phase, WebhookCall } from '#functions/local/apiserver/server.ts'
 import { type DemoImage, pinnedReference } from './images.ts'
 import { imagesOf } from './pod.ts'
 import { type Stage, type Staged, VALIDATING } from './stage.ts'

@@ -1,16 +1,20 @@
-import { nodeHash } from '#functions/hash-node.ts'
-import { type Admission, createApiServer, type OtherWebhook } from '#functions/local/apiserver.ts'
-import { type KmsEmulator, startKms } from '#functions/local/kms.ts'
-import { type LocalRegistry, startRegistry } from '#functions/local/registry.ts'
-import { kmsSigner } from '#functions/local/signer.ts'
+import {
+  type Admission,
+  createApiServer,
+  type OtherWebhook,
+} from '#functions/local/apiserver/server.ts'
+import type { Webhook } from '#functions/local/apiserver/webhook.ts'
+import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
+import { kmsSigner } from '#functions/local/publish/signer.ts'
+import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
-import type { Webhook } from '#functions/local/webhook.ts'
-import { kmsFrom } from '#functions/ports.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
+import { kmsFrom } from '#functions/platform/ports.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { kmsKeyRing } from '#shared/outcome/keyring.ts'
-import { newToken } from '../token.ts'
+import { newToken } from '../common/token.ts'
 import { backdated } from './backdate.ts'
 import {
   type ClusterName,

@@ -1,5 +1,5 @@
-import { readText } from '#functions/files.ts'
-import { namedPolicies } from '#functions/named-policies.ts'
+import { readText } from '#functions/config/files.ts'
+import { namedPolicies } from '#functions/door/named-policies.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'

@@ -1,4 +1,4 @@
-import type { EndpointName } from '#functions/endpoints.ts'
+import type { EndpointName } from '#functions/deployment/endpoints.ts'
 import type { Named, Patient } from './types.ts'
 
 /** One place of the endpoint, and which functions are called there. */

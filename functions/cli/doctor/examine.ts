@@ -1,4 +1,4 @@
-import { newToken } from '../token.ts'
+import { newToken } from '../common/token.ts'
 import { type Answered, Caller } from './caller.ts'
 import { checkDns, checkTls, checkUrl } from './connection.ts'
 import { type Door, doorsOf, type Route, routeUrl } from './doors.ts'

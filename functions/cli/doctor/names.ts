@@ -1,4 +1,4 @@
-import { AUDIT_NOT_LOADED } from '#functions/review.ts'
+import { AUDIT_NOT_LOADED } from '#functions/door/review.ts'
 import { doctorPod } from './pods.ts'
 import { quoted, review, type Visit } from './reviews.ts'
 import { type AppliedWebhook, type Check, fail, type Named, ok, skip, warn } from './types.ts'

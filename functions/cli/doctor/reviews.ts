@@ -1,5 +1,5 @@
-import type { ClusterConfig } from '#functions/config.ts'
-import { AUDIT_POLICY_SET } from '#functions/review.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import { type Phase, type VerifiedResponse, verifyResponse } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/admission/types.ts'

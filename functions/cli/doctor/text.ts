@@ -1,4 +1,4 @@
-import type { Io } from '../io.ts'
+import type { Io } from '../common/io.ts'
 import type { Check, CheckStatus } from './types.ts'
 
 const MARKS: Readonly<Record<CheckStatus, string>> = {

@@ -1,6 +1,6 @@
-import type { ClusterConfig } from '#functions/config.ts'
-import type { ClusterPolicies } from '#functions/deployment.ts'
-import type { Endpoints } from '#functions/endpoints.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
+import type { Endpoints } from '#functions/deployment/endpoints.ts'
 
 /** `skip`: could not be looked at, because of something that is named in `found`. */
 export type CheckStatus = 'ok' | 'warn' | 'fail' | 'skip'

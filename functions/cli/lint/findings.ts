@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
-import { createDeployment } from '#functions/create-deployment.ts'
 import {
   type ConfigFiles,
   DEFAULT_CONFIG,
@@ -9,11 +8,13 @@ import {
   readPolicySettings,
   readYaml,
   type TextFile,
-} from '#functions/files.ts'
-import type { PolicySettings } from '#functions/policy-settings.ts'
-import { loadTrust } from '#functions/trust/store.ts'
+} from '#functions/config/files.ts'
+import type { PolicySettings } from '#functions/config/policy-settings.ts'
+import { loadTrust } from '#functions/config/trust/store.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
-import { type LoadOptions, loadPolicies } from '#shared/policy/load.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
 import {
   compareTexts,
   type LoadedPolicies,

@@ -1,4 +1,4 @@
-import { packageVersion } from '../package.ts'
+import { packageVersion } from '../common/package.ts'
 import type { Finding } from './findings.ts'
 
 /** The findings as SARIF 2.1.0, which code hosts show beside the lines. */

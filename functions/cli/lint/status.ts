@@ -1,9 +1,9 @@
-import type { TextFile } from '#functions/files.ts'
+import type { TextFile } from '#functions/config/files.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
-import { autogenStatus } from '#shared/policy/autogen-status.ts'
-import { objectsOf, readDocuments } from '#shared/policy/documents.ts'
-import { POLICY_GROUP } from '#shared/policy/kinds.ts'
-import { Faults, isRecord, own } from '#shared/policy/shape.ts'
+import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
+import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
+import { Faults, isRecord, own } from '#shared/policy/document/shape.ts'
 
 const KINDS: readonly unknown[] = ['ImageValidatingPolicy', 'NamespacedImageValidatingPolicy']
 

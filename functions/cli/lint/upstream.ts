@@ -1,7 +1,12 @@
-import type { TextFile } from '#functions/files.ts'
-import { objectsOf, placeOf, readDocuments, type SourceObject } from '#shared/policy/documents.ts'
-import { POLICY_GROUP } from '#shared/policy/kinds.ts'
-import { Faults, formatPath, isRecord, own, type Path } from '#shared/policy/shape.ts'
+import type { TextFile } from '#functions/config/files.ts'
+import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import {
+  objectsOf,
+  placeOf,
+  readDocuments,
+  type SourceObject,
+} from '#shared/policy/document/read.ts'
+import { Faults, formatPath, isRecord, own, type Path } from '#shared/policy/document/shape.ts'
 import type { PolicyFault } from '#shared/policy/types.ts'
 
 /** A field that upstream takes and does not act upon, and what it does here. */

@@ -1,7 +1,7 @@
-import { nodeHash } from '#functions/hash-node.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { EventResource } from '#shared/report/event.ts'
-import { kubernetesYaml } from '../kubernetes-yaml.ts'
+import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
 import { placeOf, type Result, summaryOf } from './fold.ts'
 
 /** The two APIs of reports. */

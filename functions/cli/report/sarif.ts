@@ -1,4 +1,4 @@
-import { packageVersion } from '../package.ts'
+import { packageVersion } from '../common/package.ts'
 import { messageOf } from './documents.ts'
 import { placeOf, type Result } from './fold.ts'
 import { resourceText } from './text.ts'

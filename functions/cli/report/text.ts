@@ -1,4 +1,4 @@
-import type { Io } from '../io.ts'
+import type { Io } from '../common/io.ts'
 import { placeOf, type Result, summaryOf } from './fold.ts'
 
 /** Statuses that `--format text` lists; passes and skips are only counted. */

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { countedFaults, readText, toFault } from '#functions/files.ts'
+import { countedFaults, readText, toFault } from '#functions/config/files.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
-import { placeOf, readDocuments, type SourceDocument } from '#shared/policy/documents.ts'
+import { placeOf, readDocuments, type SourceDocument } from '#shared/policy/document/read.ts'
 import {
   anything,
   Faults,
@@ -22,7 +22,7 @@ import {
   type Shape,
   text,
   words,
-} from '#shared/policy/shape.ts'
+} from '#shared/policy/document/shape.ts'
 
 /** The name of test files, unless another one is asked for. */
 export const TEST_FILE = 'kyverno-test.yaml'

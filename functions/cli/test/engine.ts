@@ -1,8 +1,13 @@
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import type { AppliedPolicy } from '#shared/engine/applied.ts'
-import { createImagePolicyEngine, type EngineOptions } from '#shared/engine/image-policy.ts'
-import type { EngineCall, EngineDecision, ImagePolicyEngine } from '#shared/engine/types.ts'
+import { createImagePolicyEngine } from '#shared/engine/engine.ts'
+import type { EngineOptions } from '#shared/engine/isolate.ts'
+import type {
+  AppliedPolicy,
+  EngineCall,
+  EngineDecision,
+  ImagePolicyEngine,
+} from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'

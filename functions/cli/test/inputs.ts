@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { readPolicyFiles, readText } from '#functions/files.ts'
+import { readPolicyFiles, readText } from '#functions/config/files.ts'
 import type { JsonObject, UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
@@ -12,7 +12,7 @@ import {
   required,
   type Shape,
   text,
-} from '#shared/policy/shape.ts'
+} from '#shared/policy/document/shape.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 import { readShaped, type TestDocument, valuesShape } from './document.ts'
 

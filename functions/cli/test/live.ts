@@ -1,17 +1,17 @@
-import { createContextPorts } from '#functions/cluster/ports.ts'
-import type { Config } from '#functions/config.ts'
-import { nodeHash } from '#functions/hash-node.ts'
-import { createLive } from '#functions/live.ts'
-import { type Environment, kmsFrom, type Platform, vaultFrom } from '#functions/ports.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { createContextPorts } from '#functions/platform/cluster-access.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
+import { createLive } from '#functions/platform/live.ts'
+import { type Environment, kmsFrom, type Platform, vaultFrom } from '#functions/platform/ports.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
-import type { Live } from '#shared/engine/inquiry.ts'
+import type { Live } from '#shared/engine/facts/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
-import { createKmsKeys } from '#shared/signature/kms.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
-import { readDockerLogins } from '../docker-config.ts'
+import { readDockerLogins } from '../common/docker-config.ts'
 
 /** How tests reach registries and key services. */
 export interface Reach {
@@ -43,7 +43,8 @@ export async function liveFor(reach: Reach): Promise<Reached> {
     log: () => undefined,
     hash: nodeHash,
     maxBodyBytes: MAX_BODY_BYTES,
-    awsCredentials: async () => (await import('#functions/kms.ts')).defaultAwsCredentials(),
+    awsCredentials: async () =>
+      (await import('#functions/platform/kms/aws.ts')).defaultAwsCredentials(),
   }
   if (config !== undefined && !offline) {
     const registries = {

@@ -1,5 +1,5 @@
-import type { Io } from '../io.ts'
-import { faultList } from '../output.ts'
+import type { Io } from '../common/io.ts'
+import { faultList } from '../common/output.ts'
 import type { Row } from './judge.ts'
 import type { Ran } from './run.ts'
 

@@ -1,4 +1,4 @@
-import { toAdmissionRequest } from '#functions/local/submission.ts'
+import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
 import type { AdmissionRequest, JsonObject, UserInfo } from '#shared/admission/types.ts'
 import { getOwn, isJsonObject } from '#shared/json.ts'
 

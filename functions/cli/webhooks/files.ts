@@ -1,8 +1,8 @@
 import { unreachable } from '#shared/errors.ts'
-import { IMAGE_POLICY_KUBECONFIG, IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-policy.ts'
+import { IMAGE_POLICY_KUBECONFIG, IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-review.ts'
 import { admissionConfiguration, serverKubeconfig } from '#shared/webhook/server.ts'
-import { kubernetesYaml } from '../kubernetes-yaml.ts'
-import type { ImagePolicyPlan } from './image-policy.ts'
+import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
+import type { ImagePolicyPlan } from './image-review.ts'
 import type { Plan } from './plan.ts'
 
 /** One file of an answer. */

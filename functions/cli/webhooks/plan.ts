@@ -1,13 +1,13 @@
-import type { ClusterConfig, Config } from '#functions/config.ts'
-import { type Deployment, policiesOf } from '#functions/deployment.ts'
-import { type Endpoints, endpointOf, endpointsOf } from '#functions/endpoints.ts'
-import { nodeHash } from '#functions/hash-node.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
+import { type Endpoints, endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Fault } from '#shared/errors.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { CallerCredential } from '#shared/webhook/caller.ts'
 import { type Companion, companionPolicies } from '#shared/webhook/companion.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
-import { IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-policy.ts'
+import { IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-review.ts'
 import { UPSTREAM_BASE_NAME } from '#shared/webhook/names.ts'
 import { mergeSelectors } from '#shared/webhook/selectors.ts'
 import type {
@@ -16,36 +16,18 @@ import type {
   WebhookOptions,
   WebhookTarget,
 } from '#shared/webhook/types.ts'
-import { clusterNamed, readDeployment } from '../deployment.ts'
-import type { Io } from '../io.ts'
+import { clusterNamed, readDeployment } from '../common/deployment.ts'
+import type { Io } from '../common/io.ts'
 import { type CaBundle, caFileOf, readCaBundle } from './ca.ts'
-import { type ImagePolicyPlan, imagePolicyRefusals, planImagePolicy } from './image-policy.ts'
+import { type ImagePolicyPlan, imagePolicyRefusals, planImagePolicy } from './image-review.ts'
+import type { Flavour, PlanOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
 import { imagePolicyNotes, SAFE_NAMESPACES, safetyNotes } from './safety.ts'
 import { targetOf } from './target.ts'
-import { type TokenSource, type UrlToken, urlToken } from './token.ts'
+import { type UrlToken, urlToken } from './token.ts'
 import { minorOf, staticNotes } from './version.ts'
 
-/** How the configurations get to the API server. */
-export type Flavour = 'url' | 'static' | 'kustomize' | 'image-policy'
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
-
-/** The options of the command that say what is made. */
-export interface PlanOptions extends TokenSource {
-  config: string
-  cluster: string
-  flavour: Flavour
-  baseName?: string
-  caBundle?: string
-  service?: string
-  kubernetes?: string
-  forceIgnore?: true
-  safeSelectors: boolean
-  companion?: true
-  imagePolicy?: true
-  /** Where files of the API server will be on its machine. */
-  serverFolder: string
-}
 
 /** Everything there is to write for one cluster. */
 export interface Plan {

@@ -1,4 +1,4 @@
-import { countedFaults } from '#functions/files.ts'
+import { countedFaults } from '#functions/config/files.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 
 /** What is wrong with one plan, from wherever it was found: all of it is told at once. */

@@ -1,7 +1,7 @@
-import type { ClusterConfig } from '#functions/config.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
-import type { ImagePolicyPlan } from './image-policy.ts'
-import type { PlanOptions } from './plan.ts'
+import type { ImagePolicyPlan } from './image-review.ts'
+import type { PlanOptions } from './options.ts'
 
 /** Whoever can label a namespace can take it out of image verification; that is what the label is for. */
 const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'

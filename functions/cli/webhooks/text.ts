@@ -1,9 +1,9 @@
-import { IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-policy.ts'
+import { IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-review.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
-import type { Io } from '../io.ts'
-import { faultList } from '../output.ts'
+import type { Io } from '../common/io.ts'
+import { faultList } from '../common/output.ts'
 import type { OutputFile } from './files.ts'
-import type { ImagePolicyPlan } from './image-policy.ts'
+import type { ImagePolicyPlan } from './image-review.ts'
 import type { Plan } from './plan.ts'
 
 /** What the cluster will ask, for people: every webhook with what it is about, what is left out, and which files say so. The token is not in it. */

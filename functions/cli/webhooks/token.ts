@@ -1,8 +1,8 @@
-import type { ClusterConfig } from '#functions/config.ts'
-import { readText } from '#functions/files.ts'
+import { readText } from '#functions/config/files.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import type { Io } from '../io.ts'
-import { hashOf } from '../token.ts'
+import type { Io } from '../common/io.ts'
+import { hashOf } from '../common/token.ts'
 
 /** Where the token of a cluster comes from. */
 export interface TokenSource {

@@ -1,4 +1,4 @@
-import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/profiles.ts'
+import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import { AdmissionError } from '#shared/errors.ts'
 
 /** First version with manifest-based admission, and the first that has it without a feature gate. */

@@ -1,6 +1,6 @@
 import path from 'node:path'
-import { readTextIfThere } from '#functions/files.ts'
-import { writeWhole } from '#functions/write.ts'
+import { readTextIfThere } from '#functions/config/files.ts'
+import { writeWhole } from '#functions/disk/write.ts'
 import { FILE_NAMES, type OutputFile, yamlOf } from './files.ts'
 
 /** Secrets are for their owner alone. */

@@ -1,7 +1,7 @@
 import type { JsonValue } from '../../json.ts'
-import type { Frame } from '../frame.ts'
-import { callHost } from '../host.ts'
-import { type Guard, instance, type Library, overload, string } from '../implementation.ts'
+import type { Frame } from '../run/frame.ts'
+import { callHost } from '../run/host.ts'
+import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, isPlainMap, Opaque } from '../values.ts'
 
 /** Who asks: the request's user, or a service account. */

@@ -1,6 +1,6 @@
 import { fromUtf8, utf8 } from '../../bytes.ts'
 import type { JsonDouble } from '../../json.ts'
-import { checkedInt, checkedUint } from '../arithmetic.ts'
+import { checkedInt, checkedUint } from '../run/arithmetic.ts'
 import {
   CelError,
   type CelResult,

@@ -8,10 +8,10 @@ import {
   string,
   timestamp,
   uint,
-} from '../implementation.ts'
+} from '../run/implementation.ts'
+import { durationToString, timestampToString } from '../time-text.ts'
 import * as cast from './cast.ts'
 import * as time from './time.ts'
-import { durationToString, timestampToString } from './time-text.ts'
 
 /** Conversions between kinds of values, and what timestamps and durations are asked, by cel-go's overload ids. */
 export const conversions: Library = {

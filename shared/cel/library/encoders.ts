@@ -1,5 +1,5 @@
 import { toBase64 } from '../../bytes.ts'
-import { bytes, type Library, overload, string } from '../implementation.ts'
+import { bytes, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult } from '../values.ts'
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/

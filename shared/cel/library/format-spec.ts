@@ -1,5 +1,6 @@
-import { toil } from '../frame.ts'
-import { type Library, list, overload, string } from '../implementation.ts'
+import { toil } from '../run/frame.ts'
+import { type Library, list, overload, string } from '../run/implementation.ts'
+import { durationToString, timestampToString } from '../time-text.ts'
 import {
   type CelResult,
   type CelValue,
@@ -27,7 +28,6 @@ import {
   sortedByKey,
   unknownClause,
 } from './format-clause.ts'
-import { durationToString, timestampToString } from './time-text.ts'
 
 /** `format` as the CEL specification has it: plain numbers, nothing quoted inside lists and maps. */
 function format(template: string, args: CelValue[]): CelResult {

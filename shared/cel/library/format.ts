@@ -1,6 +1,7 @@
 import { fromUtf8 } from '../../bytes.ts'
-import { toil } from '../frame.ts'
-import { type Library, list, overload, string } from '../implementation.ts'
+import { toil } from '../run/frame.ts'
+import { type Library, list, overload, string } from '../run/implementation.ts'
+import { durationToString, timestampToString } from '../time-text.ts'
 import {
   type CelResult,
   type CelValue,
@@ -31,7 +32,6 @@ import {
   unknownClause,
 } from './format-clause.ts'
 import { quote } from './strings.ts'
-import { durationToString, timestampToString } from './time-text.ts'
 
 /**
  * `format` as the API server pins it (string library version 2, first-generation formatter, locale en_US): `%f` groups

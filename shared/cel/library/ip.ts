@@ -1,4 +1,4 @@
-import { type Guard, instance, type Library, overload, string } from '../implementation.ts'
+import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, Opaque } from '../values.ts'
 
 /** An IPv4 or IPv6 address: its bits as one number. */

@@ -1,4 +1,4 @@
-import { type Library, overload, string } from '../implementation.ts'
+import { type Library, overload, string } from '../run/implementation.ts'
 
 const ESCAPES: Readonly<Record<string, string>> = { '~': '~0', '/': '~1' }
 

@@ -1,4 +1,4 @@
-import type { Guard } from '../implementation.ts'
+import type { Guard } from '../run/implementation.ts'
 import { Opaque } from '../values.ts'
 
 /** Names of the types of the variables whose methods Kyverno's libraries are, and of what they return. */

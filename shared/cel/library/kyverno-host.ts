@@ -1,7 +1,7 @@
 import { fromBase64, toBase64 } from '../../bytes.ts'
 import { isJsonObject, type JsonValue } from '../../json.ts'
-import type { Frame } from '../frame.ts'
-import { callHost } from '../host.ts'
+import type { Frame } from '../run/frame.ts'
+import { callHost } from '../run/host.ts'
 import {
   any,
   bytes,
@@ -11,8 +11,8 @@ import {
   type Library,
   overload,
   string,
-} from '../implementation.ts'
-import { toJson } from '../to-json.ts'
+} from '../run/implementation.ts'
+import { toJson } from '../run/to-json.ts'
 import { CelError, type CelResult, type CelValue, isMap } from '../values.ts'
 import { contextOf, GroupVersionResource, KYVERNO, LibraryContext } from './kyverno-context.ts'
 import { parseTimestamp } from './time.ts'

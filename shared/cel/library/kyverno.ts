@@ -13,8 +13,8 @@ import {
   overload,
   string,
   timestamp,
-} from '../implementation.ts'
-import { toJson } from '../to-json.ts'
+} from '../run/implementation.ts'
+import { toJson } from '../run/to-json.ts'
 import {
   CelError,
   type CelResult,

@@ -1,6 +1,6 @@
-import { add } from '../arithmetic.ts'
-import { compare, equals } from '../equality.ts'
-import { toil } from '../frame.ts'
+import { add } from '../run/arithmetic.ts'
+import { compare, equals } from '../run/equality.ts'
+import { toil } from '../run/frame.ts'
 import {
   any,
   bool,
@@ -17,7 +17,7 @@ import {
   string,
   timestamp,
   uint,
-} from '../implementation.ts'
+} from '../run/implementation.ts'
 import {
   CelError,
   type CelResult,

@@ -1,14 +1,6 @@
-import { any, type Library, map, overload } from '../implementation.ts'
-import {
-  CelError,
-  CelMap,
-  type CelResult,
-  type CelValue,
-  debugText,
-  mapEntries,
-} from '../values.ts'
-
-type AnyMap = CelMap | { [key: string]: CelValue }
+import { any, type Library, map, overload } from '../run/implementation.ts'
+import { type AnyMap, insertEntry, insertMap } from '../run/insert.ts'
+import { CelMap, type CelResult, type CelValue, mapEntries } from '../values.ts'
 
 function copy(source: AnyMap): CelMap {
   const out = new CelMap()
@@ -16,27 +8,9 @@ function copy(source: AnyMap): CelMap {
   return out
 }
 
-/** Puts a value under a new key; an error when the key is there. */
-export function insertEntry(out: CelMap, key: CelValue, value: CelValue): CelError | undefined {
-  if (out.find(key) !== undefined) {
-    return new CelError(`insert failed: key ${debugText(key)} already exists`)
-  }
-  out.set(key, value)
-  return undefined
-}
-
 function insert(source: AnyMap, key: CelValue, value: CelValue): CelResult {
   const out = copy(source)
   return insertEntry(out, key, value) ?? out
-}
-
-/** Puts all entries of a map in; an error at the first key that is there. */
-export function insertMap(out: CelMap, entries: AnyMap): CelError | undefined {
-  for (const [key, value] of mapEntries(entries)) {
-    const fault = insertEntry(out, key, value)
-    if (fault !== undefined) return fault
-  }
-  return undefined
 }
 
 function insertAll(source: AnyMap, entries: AnyMap): CelResult {

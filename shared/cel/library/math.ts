@@ -1,6 +1,6 @@
 import type { JsonDouble } from '../../json.ts'
-import { negate } from '../arithmetic.ts'
-import { compare } from '../equality.ts'
+import { negate } from '../run/arithmetic.ts'
+import { compare } from '../run/equality.ts'
 import {
   double as doubleGuard,
   type Guard,
@@ -9,7 +9,7 @@ import {
   listOf,
   overload,
   uint,
-} from '../implementation.ts'
+} from '../run/implementation.ts'
 import {
   CelError,
   type CelResult,

@@ -1,4 +1,4 @@
-import { type Guard, instance, type Library, overload, string } from '../implementation.ts'
+import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { type CelValue, NONE, Opaque, Optional, utf8Length } from '../values.ts'
 import { requestUrlFault } from './url.ts'
 

@@ -1,6 +1,6 @@
-import { any, type Library, list, optional, overload } from '../implementation.ts'
+import { any, type Library, list, optional, overload } from '../run/implementation.ts'
+import { isZero } from '../run/zero.ts'
 import { CelError, type CelValue, NONE, Optional } from '../values.ts'
-import { isZero } from '../zero.ts'
 
 const none = () => NONE
 const of = (value: CelValue) => new Optional(value)

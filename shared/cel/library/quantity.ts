@@ -1,4 +1,4 @@
-import { type Guard, instance, int, type Library, overload, string } from '../implementation.ts'
+import { type Guard, instance, int, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, double, INT_MAX, INT_MIN, normalInt, Opaque } from '../values.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { int, type Library, regexOverload, string } from '../implementation.ts'
+import { int, type Library, regexOverload, string } from '../run/implementation.ts'
 import type { Regex } from '../types.ts'
 import { CelError, type CelResult, NONE, Optional } from '../values.ts'
 

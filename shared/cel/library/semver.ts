@@ -1,5 +1,12 @@
-import { checkedInt } from '../arithmetic.ts'
-import { bool, type Guard, instance, type Library, overload, string } from '../implementation.ts'
+import { checkedInt } from '../run/arithmetic.ts'
+import {
+  bool,
+  type Guard,
+  instance,
+  type Library,
+  overload,
+  string,
+} from '../run/implementation.ts'
 import { CelError, type CelResult, Opaque } from '../values.ts'
 
 /** A semantic version; build metadata has no part in comparison. */

@@ -1,5 +1,5 @@
-import { equals } from '../equality.ts'
-import { type Library, list, overload } from '../implementation.ts'
+import { equals } from '../run/equality.ts'
+import { type Library, list, overload } from '../run/implementation.ts'
 import type { CelValue } from '../values.ts'
 
 function has(values: CelValue[], wanted: CelValue): boolean {

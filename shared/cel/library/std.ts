@@ -11,7 +11,7 @@ import {
   string,
   timestamp,
   uint,
-} from '../implementation.ts'
+} from '../run/implementation.ts'
 import type { Regex } from '../types.ts'
 import { type CelValue, TypeValue, typeName } from '../values.ts'
 

@@ -1,4 +1,4 @@
-import { int, type Library, listOf, overload, string } from '../implementation.ts'
+import { int, type Library, listOf, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, type CelValue, debugText } from '../values.ts'
 
 type Int = number | bigint

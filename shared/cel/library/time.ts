@@ -1,5 +1,6 @@
-import { checkedDuration, checkedTimestamp } from '../arithmetic.ts'
-import { duration, type Library, overload, string, timestamp } from '../implementation.ts'
+import { checkedDuration, checkedTimestamp } from '../run/arithmetic.ts'
+import { duration, type Library, overload, string, timestamp } from '../run/implementation.ts'
+import { floorDiv, SECOND } from '../time-text.ts'
 import {
   CelError,
   type CelResult,
@@ -9,7 +10,6 @@ import {
   normalInt,
   type Timestamp,
 } from '../values.ts'
-import { floorDiv, SECOND } from './time-text.ts'
 
 const UNITS: Readonly<Record<string, bigint>> = {
   ns: 1n,

@@ -1,5 +1,5 @@
 import { utf8 } from '../../bytes.ts'
-import { type Guard, instance, type Library, overload, string } from '../implementation.ts'
+import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, CelMap, Opaque } from '../values.ts'
 import { parseIp } from './ip.ts'
 

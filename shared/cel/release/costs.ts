@@ -1,6 +1,6 @@
-import { type CallCost, type Costs, scaled, size, TRAVERSAL } from '../cost.ts'
-import { LIST_RESULT } from '../cost-extension.ts'
-import { kubernetesCosts } from '../cost-kubernetes.ts'
+import { LIST_RESULT } from '../run/cost/extensions.ts'
+import { kubernetesCosts } from '../run/cost/kubernetes.ts'
+import { type CallCost, type Costs, scaled, size, TRAVERSAL } from '../run/cost/standard.ts'
 import { CelError, type CelResult, isInt, Optional, sizeOf } from '../values.ts'
 
 const byAffix: CallCost = (args) => scaled(size(args, 1), TRAVERSAL)

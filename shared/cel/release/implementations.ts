@@ -1,6 +1,6 @@
-import { int, type Library, overload } from '../implementation.ts'
 import { formatsWith } from '../library/format.ts'
 import { range } from '../library/lists.ts'
+import { int, type Library, overload } from '../run/implementation.ts'
 import { CelError } from '../values.ts'
 import { boundedQuantities } from './quantity.ts'
 

@@ -1,4 +1,4 @@
-import { Planner, type PlanOptions, type PlanResult, planWith } from '../planner.ts'
+import { Planner, type PlanOptions, type PlanResult, planWith } from '../run/plan/planner.ts'
 import type { CheckedExpression } from '../types.ts'
 import { costsOf } from './costs.ts'
 import { implementationsOf } from './implementations.ts'

@@ -1,9 +1,9 @@
 import type { CallNode, FoldNode, Node } from '../ast.ts'
-import type { Attribute, Step } from '../attribute.ts'
-import { isAlternative } from '../call.ts'
-import { compare } from '../equality.ts'
-import { type Planned, stepOf } from '../planned.ts'
-import { Planner } from '../planner.ts'
+import type { Attribute, Step } from '../run/attribute.ts'
+import { isAlternative } from '../run/call.ts'
+import { compare } from '../run/equality.ts'
+import { type Planned, stepOf } from '../run/plan/node.ts'
+import { Planner } from '../run/plan/planner.ts'
 import { CelError, type CelResult, isDouble, toNumber } from '../values.ts'
 
 /** Operators that treat an error in an operand as they did before. */

@@ -1,4 +1,3 @@
-import { instance, type Library, overload } from '../implementation.ts'
 import {
   add,
   asFloat,
@@ -8,6 +7,7 @@ import {
   quantitiesWith,
   roundedUp,
 } from '../library/quantity.ts'
+import { instance, type Library, overload } from '../run/implementation.ts'
 import { type CelResult, double, INT_MAX, INT_MIN } from '../values.ts'
 
 /** Decimal digits of the largest int64. */

@@ -1,18 +1,11 @@
 import { AdmissionError, unreachable } from '../../errors.ts'
 import { MAX_NOTARY_ATTEMPTS, MAX_NOTARY_ENVELOPE_BYTES } from '../../limits.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
-import {
-  dig,
-  type FoundSignatures,
-  isDigest,
-  malformed,
-  quote,
-  readDescriptor,
-  type Subject,
-} from '../content.ts'
-import type { Checked, Layout } from '../examine.ts'
+import type { FoundSignatures, Subject } from '../content.ts'
+import type { Checked, Layout } from '../layouts/examine.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor } from '../types.ts'
+import { dig, isDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'

@@ -1,7 +1,7 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { MAX_CERTIFICATES } from '../../limits.ts'
 import { encodeDer, TAG } from '../der.ts'
-import { HASHES } from '../key.ts'
+import { HASHES } from '../keys/key.ts'
 import { hashOf, parseAlgorithm } from '../x509/algorithm.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy } from '../x509/chain.ts'

@@ -3,11 +3,12 @@ import type {
   CosignAttestor,
   CosignCertificateAttestor,
   CosignKeylessAttestor,
+  Identity,
   SigstoreTrust,
 } from '../types.ts'
 import { createIdentityMatcher } from './identity.ts'
-import { createCertificateSigner, createTrust, type Trust } from './trust.ts'
-import type { Identity, SigstoreSigner } from './types.ts'
+import { createCertificateSigner, createTrust } from './trust.ts'
+import type { SigstoreSigner, Trust } from './types.ts'
 
 /** What signatures of one attestor are verified with. */
 export interface SigstoreMaterial {

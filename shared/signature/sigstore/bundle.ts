@@ -9,9 +9,9 @@ import {
   MAX_PROOF_HASHES,
   MAX_TIMESTAMP_BYTES,
 } from '../../limits.ts'
-import { dig, malformed, quote, readJson, readSignature } from '../content.ts'
 import { type Envelope, openEnvelope } from '../dsse.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { dig, malformed, quote, readJson, readSignature } from '../untrusted.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { isSelfIssued } from '../x509/chain.ts'
 import type { OpenedBundle } from './types.ts'

@@ -1,11 +1,9 @@
 import { AdmissionError } from '../../errors.ts'
 import type { SignedContent } from '../content.ts'
 import type { CheckStep } from '../types.ts'
-import type { Trust } from './trust.ts'
-import type { BundleVerdict, SigstoreSigner } from './types.ts'
+import type { BundleVerdict, SigstoreSigner, Trust } from './types.ts'
 import { verifyBundle, verifyLayer } from './verify.ts'
 
-export type { Trust } from './trust.ts'
 export { createCertificateSigner, createTrust } from './trust.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { type Bytes, fromUtf8 } from '../../bytes.ts'
-import { malformed } from '../content.ts'
 import { TAG } from '../der.ts'
+import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { DerReader, dottedOid } from '../x509/reader.ts'
 

@@ -1,6 +1,6 @@
 import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import type { VerifyingKey } from '../key.ts'
+import type { VerifyingKey } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { allows, areValidAt, buildChain, isSelfIssued, keyOf } from '../x509/chain.ts'
@@ -11,8 +11,7 @@ import type { Evidence } from './bundle.ts'
 import { identityOf } from './fulcio.ts'
 import { Refusal } from './refusal.ts'
 import { certificateLogFault } from './sct.ts'
-import type { Trust } from './trust.ts'
-import type { SigstoreSigner } from './types.ts'
+import type { SigstoreSigner, Trust } from './types.ts'
 
 /** What a signature has to verify under. */
 export interface Party {

@@ -1,12 +1,12 @@
 import { type Bytes, toHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { isContentFault } from '../content.ts'
 import { TAG } from '../der.ts'
-import { checkSigner, openTimestamp, type Timestamp } from '../timestamp.ts'
+import { isContentFault } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { areValidAt, buildChain } from '../x509/chain.ts'
 import { TIME_STAMPING } from '../x509/leaf.ts'
 import { DerReader, malformed, smallInteger } from '../x509/reader.ts'
+import { checkSigner, openTimestamp, type Timestamp } from '../x509/timestamp.ts'
 import { isWithin, type Window } from './authority.ts'
 
 /** Whose timestamps count. */

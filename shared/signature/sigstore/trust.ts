@@ -1,43 +1,21 @@
-import { type Bytes, equal, fromBase64, sha256, utf8 } from '../../bytes.ts'
+import { equal, fromBase64, sha256, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import {
   MAX_POLICY_CHAIN_CERTIFICATES,
   MAX_TSA_CERTIFICATES,
   MAX_TSA_INTERMEDIATES,
 } from '../../limits.ts'
-import { importVerifyingKey, type VerifyingKey } from '../key.ts'
-import { publicKeyFromPem } from '../pem.ts'
+import { importVerifyingKey } from '../keys/key.ts'
+import { publicKeyFromPem } from '../keys/pem.ts'
 import type { SigstoreTrust } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { buildChain, isSelfIssued, keyOf } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
-import { ALWAYS, type Issuer, issuersOf, type Window } from './authority.ts'
-import type { CertificateLog } from './sct.ts'
+import { ALWAYS, type Issuer, issuersOf } from './authority.ts'
 import { type StampAuthority, stampAuthority } from './stamp.ts'
 import { loadTrustedRoot } from './trusted-root.ts'
-import type { CertificateSigner, Thresholds } from './types.ts'
-
-/** A transparency log whose entries count. */
-export interface TransparencyLog extends Window {
-  id: Bytes
-  /** First four bytes of what its checkpoint signatures begin with. */
-  hint: Bytes
-  /** What its checkpoints are signed as: its address without the scheme. Undefined: any name. */
-  name: string | undefined
-  key: VerifyingKey
-  /** SubjectPublicKeyInfo. */
-  spki: Bytes
-}
-
-/** Whom signatures are verified against, and how many of each have to have seen one. */
-export interface Trust {
-  logs: readonly TransparencyLog[]
-  issuers: readonly Issuer[]
-  certificateLogs: readonly CertificateLog[]
-  stampAuthorities: readonly StampAuthority[]
-  thresholds: Thresholds
-}
+import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
 
 /**
  * What a policy says of witnesses, ready to verify; it takes milliseconds, so it is worth keeping. What stands beside the root takes the

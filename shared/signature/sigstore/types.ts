@@ -2,27 +2,13 @@ import type { Bytes } from '../../bytes.ts'
 import type { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
 import type { Envelope } from '../dsse.ts'
-import type { VerifyingKey } from '../key.ts'
+import type { VerifyingKey } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
+import type { Issuer, Window } from './authority.ts'
 import type { IdentityMatcher } from './identity.ts'
-
-/** Whom a policy trusts: an issuer of identity tokens AND a subject, each exact or as a RegExp. */
-export interface Identity {
-  /** The whole issuer. */
-  issuer?: string
-  /** RE2. As in Go and cosign it may match anywhere in the issuer: write `^…$` for all of it. */
-  issuerRegExp?: string
-  /** The whole of one of the certificate's names. */
-  subject?: string
-  /** RE2. As in Go and cosign it may match anywhere in a name: write `^…$` for all of it. */
-  subjectRegExp?: string
-  /**
-   * Values of Fulcio's certificate extensions, the whole of each, by name (`githubWorkflowRepository`, `sourceRepositoryURI`) or dotted
-   * object identifier (`1.3.6.1.4.1.57264.1.12`).
-   */
-  extensions?: Readonly<Record<string, string>>
-}
+import type { CertificateLog } from './sct.ts'
+import type { StampAuthority } from './stamp.ts'
 
 /** Whose signature counts. */
 export type SigstoreSigner =
@@ -87,3 +73,24 @@ export type BundleVerdict =
     }
   | { status: 'rejected'; reason: string }
   | { status: 'inconclusive'; error: AdmissionError }
+
+/** A transparency log whose entries count. */
+export interface TransparencyLog extends Window {
+  id: Bytes
+  /** First four bytes of what its checkpoint signatures begin with. */
+  hint: Bytes
+  /** What its checkpoints are signed as: its address without the scheme. Undefined: any name. */
+  name: string | undefined
+  key: VerifyingKey
+  /** SubjectPublicKeyInfo. */
+  spki: Bytes
+}
+
+/** Whom signatures are verified against, and how many of each have to have seen one. */
+export interface Trust {
+  logs: readonly TransparencyLog[]
+  issuers: readonly Issuer[]
+  certificateLogs: readonly CertificateLog[]
+  stampAuthorities: readonly StampAuthority[]
+  thresholds: Thresholds
+}

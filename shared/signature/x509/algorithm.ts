@@ -1,6 +1,6 @@
 import type { Bytes } from '../../bytes.ts'
 import { type DerElement, TAG } from '../der.ts'
-import { HASHES, type SignatureAlgorithm } from '../key.ts'
+import { HASHES, type SignatureAlgorithm } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { DerReader, dottedOid, smallInteger } from './reader.ts'
 

@@ -1,7 +1,7 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { MAX_CERTIFICATES, MAX_CHAIN_CHECKS } from '../../limits.ts'
-import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from '../key.ts'
+import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from '../keys/key.ts'
 import { signatureAlgorithmOf } from './algorithm.ts'
 import type { Certificate } from './certificate.ts'
 import { printName } from './name.ts'

@@ -1,4 +1,4 @@
-import { startKms } from '#functions/local/kms.ts'
+import { startKms } from '#functions/local/kms/server.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import { startFunctions } from './functions.ts'
 import { signedPolicy, trusting } from './policies.ts'

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { playScenarios } from '#functions/cli/demo/command.ts'
 import { imagesOf, pod } from '#functions/cli/demo/pod.ts'
 import { admitted, type Played, play, type Scenario } from '#functions/cli/demo/scenario.ts'
-import { SCENARIOS } from '#functions/cli/demo/scenarios.ts'
+import { SCENARIOS } from '#functions/cli/demo/scenarios/all.ts'
 import { openStage, type Stage } from '#functions/cli/demo/stage.ts'
-import { playScenarios } from '#functions/cli/demo.ts'
-import type { Admission, WebhookCall } from '#functions/local/apiserver.ts'
+import type { Admission, WebhookCall } from '#functions/local/apiserver/server.ts'
 import { countersign, recorder } from './harness.ts'
 
 let stage: Stage

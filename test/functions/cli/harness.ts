@@ -1,11 +1,11 @@
 import picocolors from 'picocolors'
-import type { App } from '#functions/app.ts'
-import { readDeployment } from '#functions/cli/deployment.ts'
-import { run } from '#functions/cli/index.ts'
-import type { ExitCode, Io } from '#functions/cli/io.ts'
-import { compose } from '#functions/compose.ts'
-import { ALL_FLOWS } from '#functions/flows.ts'
-import { nodeHash } from '#functions/hash-node.ts'
+import { ALL_FLOWS } from '#functions/apps/all.ts'
+import { compose } from '#functions/apps/compose.ts'
+import { readDeployment } from '#functions/cli/common/deployment.ts'
+import type { ExitCode, Io } from '#functions/cli/common/io.ts'
+import { run } from '#functions/cli/program.ts'
+import type { App } from '#functions/door/app.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 
 /** What a command line did. */
 export interface Ran {

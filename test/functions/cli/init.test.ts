@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:f
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { run } from '#functions/cli/index.ts'
+import { run } from '#functions/cli/program.ts'
 import { hashOf } from '../../contract/review.ts'
 import { countersign, recorder } from './harness.ts'
 

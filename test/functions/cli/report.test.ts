@@ -12,7 +12,7 @@ import { junitLines } from '#functions/cli/report/junit.ts'
 import { eventsIn } from '#functions/cli/report/read.ts'
 import { sarifLines } from '#functions/cli/report/sarif.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'
-import { eventWith } from '../sinks/sink-server.ts'
+import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from './harness.ts'
 import { elementsOf, faultsOfReport } from './report-schemas.ts'
 

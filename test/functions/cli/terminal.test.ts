@@ -1,6 +1,6 @@
 import picocolors from 'picocolors'
 import { describe, expect, test } from 'vitest'
-import { forTerminal } from '#functions/cli/terminal.ts'
+import { forTerminal } from '#functions/cli/common/terminal.ts'
 
 describe('forTerminal', () => {
   test('leaves text, lines and colours of ours as they are', () => {

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { publicGoodSeed } from '#functions/config/trust/seed.ts'
 import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
-import { newTufKey, startTufMirror, type TufMirror, TufRepository } from '#functions/local/tuf.ts'
-import { publicGoodSeed } from '#functions/trust/seed.ts'
 import { utf8 } from '#shared/bytes.ts'
+import { newTufKey, startTufMirror, type TufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { countersign } from './harness.ts'
 
 /** Its certificates end in 2984, so that no clock of a machine matters. */

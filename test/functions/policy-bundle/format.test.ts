@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { POLICY_FORMAT } from '#functions/policy-bundle/payload.ts'
 import { canonicalJson, type JsonValue } from '#shared/json.ts'
-import { loadPolicies } from '#shared/policy/load.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
 
 /** SHA-256 of what these documents are compiled to, by format. */
 const COMPILED: Readonly<Record<number, string>> = {

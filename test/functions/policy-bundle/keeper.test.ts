@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Transport } from '#functions/app.ts'
-import { compose } from '#functions/compose.ts'
-import { ALL_FLOWS } from '#functions/flows.ts'
-import { nodeHash } from '#functions/hash-node.ts'
-import { type ObjectStore, startObjects } from '#functions/local/objects.ts'
-import type { Platform } from '#functions/ports.ts'
+import { ALL_FLOWS } from '#functions/apps/all.ts'
+import { compose } from '#functions/apps/compose.ts'
+import type { Transport } from '#functions/door/app.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
+import type { Platform } from '#functions/platform/ports.ts'
 import { MAX_POLICY_BUNDLE_BYTES, MAX_POLICY_BUNDLE_LOOKS } from '#shared/limits.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { hashOf, pod, review } from '../../contract/review.ts'
 import {
   bundleOf,

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { isBuiltIn } from '#shared/cel/call.ts'
-import { createEnvironment } from '#shared/cel/environment.ts'
-import type { Library } from '#shared/cel/implementation.ts'
-import { kubernetesLibrary, kyvernoLibrary, specLibrary } from '#shared/cel/libraries.ts'
-import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/profiles.ts'
+import { createEnvironment } from '#shared/cel/compile/environment.ts'
+import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/compile/profiles.ts'
+import { kubernetesLibrary, kyvernoLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { specLibrary } from '#shared/cel/library/tiers/spec.ts'
+import { isBuiltIn } from '#shared/cel/run/call.ts'
+import type { Library } from '#shared/cel/run/implementation.ts'
 import type { Profile } from '#shared/cel/types.ts'
 
 /** Both sides of the checker: what it lets through must have something that runs, and what runs must be reachable. */

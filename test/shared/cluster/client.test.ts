@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { trustingFetch } from '#functions/cluster/https.ts'
-import {
-  type ClusterFault,
-  type LocalClusterApi,
-  startClusterApi,
-} from '#functions/local/cluster-api.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
+import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
 import { Budget } from '#shared/cluster/budget.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_CLUSTER_CALLS, NAMESPACE_TTL_MS } from '#shared/limits.ts'
+import {
+  type ClusterFault,
+  type LocalClusterApi,
+  startClusterApi,
+} from '#test/fakes/cluster-api.ts'
 
 const labelled = (name: string, labels: Record<string, string>) => ({
   apiVersion: 'v1',

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type PushedReferrer, pushReferrer } from '#functions/local/push.ts'
+import { type PushedReferrer, pushReferrer } from '#functions/local/publish/push.ts'
 import {
   type Attested,
   attest,
@@ -8,13 +8,13 @@ import {
   envelopeBundle,
   pushAttestationTag,
   signImage,
-} from '#functions/local/sign.ts'
+} from '#functions/local/publish/sign.ts'
 import type { Decision } from '#shared/admission/types.ts'
-import type { EngineOptions } from '#shared/engine/image-policy.ts'
+import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { ImagePolicyEngine } from '#shared/engine/types.ts'
 import { REJECTION_TTL_MS } from '#shared/limits.ts'
 import { SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
-import { attestationTag } from '#shared/signature/cosign.ts'
+import { attestationTag } from '#shared/signature/layouts/cosign.ts'
 import { mintEnvelope } from '#test/fakes/notary.ts'
 import { type Minted, mint, mintIntermediate, mintRoot, pemOf } from '#test/fakes/pki.ts'
 import {

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { trustingFetch } from '#functions/cluster/https.ts'
-import { type LocalClusterApi, startClusterApi } from '#functions/local/cluster-api.ts'
+import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
 import type { Decision, JsonObject } from '#shared/admission/types.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ContextPorts } from '#shared/cluster/types.ts'
-import type { EngineOptions } from '#shared/engine/image-policy.ts'
+import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { ImagePolicyEngine } from '#shared/engine/types.ts'
 import { NAMESPACE_TTL_MS } from '#shared/limits.ts'
+import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
 import {
   admit,
   callFor,

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { OCI_MANIFEST } from '#functions/local/push.ts'
-import { type LocalRegistry, startRegistry } from '#functions/local/registry.ts'
-import { signImage } from '#functions/local/sign.ts'
+import { OCI_MANIFEST } from '#functions/local/publish/push.ts'
+import { signImage } from '#functions/local/publish/sign.ts'
+import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import type { ImagePolicyEngine } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import type { CredentialNames } from '#shared/registry/types.ts'
-import { createKmsKeys } from '#shared/signature/kms.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import {
   callFor,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/image.ts'
+import { pushImage } from '#functions/local/publish/image.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
 import {

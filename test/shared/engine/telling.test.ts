@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/hash-node.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { JsonObject } from '#shared/admission/types.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { kmsKeyRing } from '#shared/outcome/keyring.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/hash-node.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 import { type Bytes, concat, toHex, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { kmsKeyRing, type RingSecret, secretKeyRing } from '#shared/outcome/keyring.ts'

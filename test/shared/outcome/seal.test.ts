@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/hash-node.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
 import { concat, fromBase64Url, fromUtf8, toBase64Url, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseJson, stringifyJson } from '#shared/json.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { plainCosts } from '#shared/cel/cost.ts'
-import { kubernetesCosts } from '#shared/cel/cost-kubernetes.ts'
+import { kubernetesCosts } from '#shared/cel/run/cost/kubernetes.ts'
+import { plainCosts } from '#shared/cel/run/cost/standard.ts'
 import { loadRuntime, planOptions } from '#shared/policy/prepare.ts'
 import { compiledPolicy } from './documents.ts'
 

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
-import { type LoadOptions, loadPolicies } from '#shared/policy/load.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy, PolicyFault } from '#shared/policy/types.ts'
 
 /** A PEM public key (P-256) that nobody signs with. */

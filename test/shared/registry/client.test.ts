@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { pushImage, pushMultiArchImage } from '#functions/local/image.ts'
+import { pushImage, pushMultiArchImage } from '#functions/local/publish/image.ts'
 import {
   describe as describeBytes,
   OCI_INDEX,
@@ -7,7 +7,7 @@ import {
   pushBlob,
   pushManifest,
   pushReferrer,
-} from '#functions/local/push.ts'
+} from '#functions/local/publish/push.ts'
 import { MAX_MANIFEST_BYTES } from '#shared/limits.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { repositoryOf } from '#shared/registry/session.ts'

@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { witnessed } from '#functions/local/evidence.ts'
-import { pushManifest, pushReferrer } from '#functions/local/push.ts'
+import { witnessed } from '#functions/local/publish/evidence.ts'
+import { pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
 import {
   attest,
   bundleReferrer,
@@ -11,12 +11,12 @@ import {
   type SignedImage,
   signImage,
   tagLayer,
-} from '#functions/local/sign.ts'
-import { localSigner } from '#functions/local/signer.ts'
+} from '#functions/local/publish/sign.ts'
+import { localSigner } from '#functions/local/publish/signer.ts'
 import { signWith, spkiOf } from '#functions/local/sigstore/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
-import { signatureTag } from '#shared/signature/cosign.ts'
+import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { createKeylessAttestor } from '#shared/signature/sigstore/attestor.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { ISSUER, type Json, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'

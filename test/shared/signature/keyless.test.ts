@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { keylessSigner } from '#functions/local/evidence.ts'
-import { pushReferrer } from '#functions/local/push.ts'
+import { keylessSigner } from '#functions/local/publish/evidence.ts'
+import { pushReferrer } from '#functions/local/publish/push.ts'
 import {
   bundleReferrer,
   pushSignatureTag,
   type SignedImage,
   tagLayer,
-} from '#functions/local/sign.ts'
-import { localSigner } from '#functions/local/signer.ts'
+} from '#functions/local/publish/sign.ts'
+import { localSigner } from '#functions/local/publish/signer.ts'
 import { createKeylessAttestor } from '#shared/signature/sigstore/attestor.ts'
 import { SIGN_PREDICATE } from '#shared/signature/statement.ts'
 import type { Attestor } from '#shared/signature/types.ts'

@@ -1,17 +1,17 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { pushImage } from '#functions/local/image.ts'
-import type { PushTarget } from '#functions/local/push.ts'
+import { pushImage } from '#functions/local/publish/image.ts'
+import type { PushTarget } from '#functions/local/publish/push.ts'
+import type { SignedImage } from '#functions/local/publish/sign.ts'
 import {
   type LocalRegistry,
   type LocalRegistryOptions,
   startRegistry,
-} from '#functions/local/registry.ts'
-import type { SignedImage } from '#functions/local/sign.ts'
+} from '#functions/local/registry/server.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import type { RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
-import { createKmsKeys } from '#shared/signature/kms.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import type {
   Attestor,
   CosignKeyAttestor,

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { pushMultiArchImage } from '#functions/local/image.ts'
-import { pushReferrer } from '#functions/local/push.ts'
+import { pushMultiArchImage } from '#functions/local/publish/image.ts'
+import { pushReferrer } from '#functions/local/publish/push.ts'
 import {
   bundleReferrer,
   dsseBundle,
@@ -10,14 +10,14 @@ import {
   type SignedImage,
   signImage,
   tagLayer,
-} from '#functions/local/sign.ts'
-import { localSigner } from '#functions/local/signer.ts'
+} from '#functions/local/publish/sign.ts'
+import { localSigner } from '#functions/local/publish/signer.ts'
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { FACT_TTL_MS, REJECTION_TTL_MS } from '#shared/limits.ts'
 import type { RegistrySession } from '#shared/registry/types.ts'
-import { createKmsKeys } from '#shared/signature/kms.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import type { CosignKeyAttestor, HashAlgorithm, Verification } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import {

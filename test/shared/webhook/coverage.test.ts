@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { type ConditionsResult, matchConditions } from '#shared/policy/evaluate.ts'
-import { loadPolicies } from '#shared/policy/load.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
 import { subjectOf } from '#shared/policy/subject.ts'

@@ -1,4 +1,4 @@
-import { loadPolicies } from '#shared/policy/load.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { keepsDigestsOnly } from '#shared/webhook/keep-digests.ts'
 import { NOT_OWNED } from '#shared/webhook/owned.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { loadRegex } from '#shared/cel/regex.ts'
+import { loadRegex } from '#shared/cel/regex/load.ts'
 import type { RegexEngine } from '#shared/cel/types.ts'
 import { servicePathFaults, urlFaults } from '#shared/webhook/client-config.ts'
 import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'

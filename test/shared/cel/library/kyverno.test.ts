@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest'
-import { compile } from '#shared/cel/compile.ts'
+import { compile } from '#shared/cel/compile/compile.ts'
 import {
   KYVERNO_CONTEXTS,
   KYVERNO_FUNCTIONS,
   KYVERNO_PORTS,
   KYVERNO_TYPES,
   NAMESPACED_RESOURCE_FUNCTIONS,
-} from '#shared/cel/declare/kyverno.ts'
-import { createEnvironment } from '#shared/cel/environment.ts'
-import { kyvernoLibrary } from '#shared/cel/libraries.ts'
+} from '#shared/cel/compile/declare/kyverno.ts'
+import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
 import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
 import { kyvernoHostFunctions } from '#shared/cel/library/kyverno-host.ts'
-import { plan } from '#shared/cel/plan.ts'
-import { type TaggedValue, toTagged } from '#shared/cel/tagged.ts'
+import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
+import { kyvernoLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { Host, HostCall } from '#shared/cel/types.ts'
 
 const declare = [...KYVERNO_FUNCTIONS, ...Object.values(KYVERNO_PORTS).flat()]

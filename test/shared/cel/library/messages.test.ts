@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { compile } from '#shared/cel/compile.ts'
-import { createEnvironment } from '#shared/cel/environment.ts'
-import { kubernetesLibrary } from '#shared/cel/libraries.ts'
-import { plan } from '#shared/cel/plan.ts'
-import { toJson } from '#shared/cel/to-json.ts'
+import { compile } from '#shared/cel/compile/compile.ts'
+import { createEnvironment } from '#shared/cel/compile/environment.ts'
+import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { plan } from '#shared/cel/run/plan/profile.ts'
+import { toJson } from '#shared/cel/run/to-json.ts'
 
 const environment = createEnvironment({
   profile: 'kubernetes',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { loadRegex } from '#shared/cel/regex.ts'
+import { loadRegex } from '#shared/cel/regex/load.ts'
 
 const engine = await loadRegex()
 

@@ -1,13 +1,9 @@
 import { type Bytes, utf8 } from '#shared/bytes.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
-import type {
-  BundleVerdict,
-  Identity,
-  SigstoreSigner,
-  Thresholds,
-} from '#shared/signature/sigstore/types.ts'
+import type { BundleVerdict, SigstoreSigner, Thresholds } from '#shared/signature/sigstore/types.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
+import type { Identity } from '#shared/signature/types.ts'
 import { ARTIFACT, ISSUER, type Json, SIGNED_AT, SUBJECT } from '#test/fakes/sigstore.ts'
 
 /** Milliseconds: when everything is signed. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { digestOf, newPair, pairOf, signWith, spkiOf } from '#functions/local/sigstore/keys.ts'
 import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
-import { importVerifyingKey } from '#shared/signature/key.ts'
+import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { createCertificateSigner, createTrust } from '#shared/signature/sigstore/trust.ts'
 import type { BundleVerdict, Thresholds } from '#shared/signature/sigstore/types.ts'

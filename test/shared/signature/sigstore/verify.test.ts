@@ -2,17 +2,17 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#functions/local/der.ts'
 import { type Bytes, fromBase64, sha256, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import { importVerifyingKey } from '#shared/signature/key.ts'
+import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
 import type {
   Artifact,
   BundleVerdict,
-  Identity,
   SigstoreSigner,
   Thresholds,
 } from '#shared/signature/sigstore/types.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
+import type { Identity } from '#shared/signature/types.ts'
 import {
   ARTIFACT,
   type BundleOptions,

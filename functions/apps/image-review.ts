@@ -1,0 +1,18 @@
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { App } from '#functions/door/app.ts'
+import { createImageReviews } from '#functions/door/image-review.ts'
+import { createLive } from '#functions/platform/live.ts'
+import type { Platform } from '#functions/platform/ports.ts'
+import { compose } from './compose.ts'
+
+/**
+ * The image review function: door → engine → answer, for API servers that ask about images with ImagePolicyWebhook. A review has no seal,
+ * so that nearly every call talks to a registry, and that part is loaded with it.
+ */
+export function createImageReviewApp(deployment: Deployment, platform: Platform): App {
+  const imageReviews = (options: Parameters<typeof createImageReviews>[0]) => {
+    const reviews = createImageReviews(options)
+    return async () => reviews
+  }
+  return compose(deployment, platform, { imageReviews }, async () => ({ createLive }))
+}

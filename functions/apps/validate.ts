@@ -1,0 +1,13 @@
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { App } from '#functions/door/app.ts'
+import type { Platform } from '#functions/platform/ports.ts'
+import { createValidate } from '#shared/engine/validate.ts'
+import { compose } from './compose.ts'
+
+/**
+ * The validate function: door → engine → answer. It decides on the final object with what the seal proves; the part
+ * that talks to registries is loaded only when a seal does not cover the object.
+ */
+export function createValidateApp(deployment: Deployment, platform: Platform): App {
+  return compose(deployment, platform, { validate: createValidate })
+}

@@ -1,0 +1,47 @@
+import path from 'node:path'
+import type { Metafile } from 'esbuild'
+import type { NewBundle } from './folders.ts'
+import { reachedFrom } from './merge-start.ts'
+
+/** Bytes of minified code as it is written. The deployment is counted apart, and in none of the others. */
+export interface BundleSizes {
+  /** Config and compiled policies. */
+  deploymentBytes: number
+  /** What is loaded at the start. */
+  eagerBytes: number
+  /** Everything but the KMS client. */
+  ownBytes: number
+  /** Everything. */
+  totalBytes: number
+}
+
+/** What esbuild calls the module that holds the deployment. */
+const DEPLOYMENT_MODULE = 'countersign:deployment'
+const KMS_CLIENT = '@aws-sdk/client-kms'
+
+/** The sizes of a bundle's files. `isMerged`: all that is loaded at the start has been moved into the entry. */
+export function sizesOf(
+  files: NewBundle['files'],
+  { outputs }: Metafile,
+  isMerged: boolean,
+): BundleSizes {
+  const written = new Map(files.map(({ name, contents }) => [name, Buffer.byteLength(contents)]))
+  const entry = Object.keys(outputs).find((file) => path.basename(file) === 'index.mjs') ?? ''
+  const deploymentBytes = Object.values(outputs).reduce(
+    (sum, { inputs }) => sum + (inputs[DEPLOYMENT_MODULE]?.bytesInOutput ?? 0),
+    0,
+  )
+  const bytesOf = (some: Iterable<string>) =>
+    [...some].reduce((sum, file) => sum + (written.get(path.basename(file)) ?? 0), -deploymentBytes)
+  const isOwn = (file: string) => !outputs[file]?.entryPoint?.includes(KMS_CLIENT)
+  const start = isMerged
+    ? [entry]
+    : reachedFrom(entry, outputs, (kind) => kind !== 'dynamic-import')
+  return {
+    deploymentBytes,
+    eagerBytes: bytesOf(start),
+    ownBytes: bytesOf(reachedFrom(entry, outputs, (_, file) => isOwn(file))),
+    // esbuild also writes the chunks of imports in dead code, and they are uploaded like the others.
+    totalBytes: bytesOf(Object.keys(outputs).filter((file) => file.endsWith('.mjs'))),
+  }
+}

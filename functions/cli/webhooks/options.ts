@@ -1,0 +1,21 @@
+import type { TokenSource } from './token.ts'
+
+/** The options of the command that say what is made. */
+export interface PlanOptions extends TokenSource {
+  config: string
+  cluster: string
+  flavour: Flavour
+  baseName?: string
+  caBundle?: string
+  service?: string
+  kubernetes?: string
+  forceIgnore?: true
+  safeSelectors: boolean
+  companion?: true
+  imagePolicy?: true
+  /** Where files of the API server will be on its machine. */
+  serverFolder: string
+}
+
+/** How the configurations get to the API server. */
+export type Flavour = 'url' | 'static' | 'kustomize' | 'image-policy'

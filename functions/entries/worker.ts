@@ -1,0 +1,41 @@
+import { text } from 'countersign:deployment'
+import { ALL_FLOWS } from '#functions/apps/all.ts'
+import { compose } from '#functions/apps/compose.ts'
+import { parseDeployment } from '#functions/deployment/deployment.ts'
+import type { App } from '#functions/door/app.ts'
+import { jsonLog } from '#functions/door/log.ts'
+import { type TlsClientAuth, verifiedCertificate } from '#functions/platform/certificate-worker.ts'
+import { portableHash } from '#functions/platform/hash-portable.ts'
+import type { Environment } from '#functions/platform/ports.ts'
+import { MAX_BODY_BYTES } from '#shared/limits.ts'
+
+const deployment = parseDeployment(text)
+const log = jsonLog((line) => console.log(line))
+
+/** The member we use of a Worker's execution context. */
+interface Context {
+  waitUntil(work: Promise<void>): void
+}
+
+/** Made with the first request, because bindings come with requests; the bindings of an isolate never change. */
+let app: App | undefined
+
+/** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */
+export default {
+  fetch(request: Request, env: Environment, context?: Context): Response | Promise<Response> {
+    app ??= compose(
+      deployment,
+      { env, log, hash: portableHash, maxBodyBytes: MAX_BODY_BYTES },
+      ALL_FLOWS,
+    )
+    return app.fetch(request, {
+      address: request.headers.get('cf-connecting-ip') ?? undefined,
+      // Set by Cloudflare; callers cannot write it.
+      certificate: () =>
+        verifiedCertificate(
+          (request as { cf?: { tlsClientAuth?: TlsClientAuth } }).cf?.tlsClientAuth,
+        ),
+      afterAnswer: (work) => context?.waitUntil(work),
+    })
+  },
+}

@@ -1,0 +1,25 @@
+import type { Library } from '../../run/implementation.ts'
+import { cidrs } from '../cidr.ts'
+import { encoders } from '../encoders.ts'
+import { specFormats } from '../format-spec.ts'
+import { ips } from '../ip.ts'
+import { listExtension } from '../lists.ts'
+import { math } from '../math.ts'
+import { regexExtension } from '../regexes.ts'
+import { sets } from '../sets.ts'
+import { strings } from '../strings.ts'
+import { standardLibrary } from './standard.ts'
+
+/** cel-go's own libraries, for its specification. */
+export const specLibrary: Library = {
+  ...standardLibrary,
+  ...strings,
+  ...specFormats,
+  ...listExtension,
+  ...sets,
+  ...regexExtension,
+  ...math,
+  ...encoders,
+  ...ips,
+  ...cidrs,
+}

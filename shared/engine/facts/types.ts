@@ -1,0 +1,50 @@
+import type { Cache } from '../../cache.ts'
+import type { HostCall } from '../../cel/types.ts'
+import type { ContextPorts } from '../../cluster/types.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import type { RegistryClient } from '../../registry/types.ts'
+import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
+import type { Who } from './call-parts.ts'
+import type { Inconclusive } from './inconclusive.ts'
+import type { Asked } from './settled.ts'
+
+/** The parts that talk to the outside. Loaded when the first question needs them: a covering seal needs neither. */
+export interface Live {
+  registry: RegistryClient
+  verifier: Verifier
+}
+
+/** What an inquiry of one request needs. */
+export interface InquiryOptions {
+  cluster: string
+  signal: AbortSignal
+  timeMs: number | undefined
+  live: () => Promise<Live>
+  /** Attestors of earlier requests that expressions made. */
+  resolved: Cache<Attestor>
+  context: () => Promise<ContextPorts>
+  /** Epoch milliseconds. */
+  now: () => number
+}
+
+/** One thing to find out: what an attestor signed or attested, what is in a sealed blob, the data of an image, whether its tag is its digest, what surrounds the request, or what texts are known by. */
+export type Question =
+  | ({ kind: 'signature' } & Asked)
+  | ({ kind: 'attestation'; attestation: string } & Asked)
+  | ({ kind: 'payload'; attestation: string; blob: AttestedBlob } & Asked)
+  | { kind: 'data'; policy: CompiledPolicy; image: string }
+  | { kind: 'tag'; policy: CompiledPolicy; image: string }
+  | { kind: 'context'; policy: CompiledPolicy; call: HostCall }
+  | { kind: 'material'; texts: readonly string[] }
+
+/** Whether signatures that could not be checked are left out of a count, or counted as if they were good. */
+export type Bound = 'low' | 'high'
+
+/** One evaluation of a policy from its beginning. */
+export interface Pass {
+  bound: Bound
+  /** Collects what could not be told and was left out of, or counted in, an answer. */
+  seen: Inconclusive[]
+  /** Attestors asked so far, by image and attestation, in their order: only what they attest may be extracted. */
+  asked: Map<string, Map<string, Who>>
+}

@@ -1,0 +1,137 @@
+import { isKept } from '../../admission/owner.ts'
+import type { AdmissionRequest } from '../../admission/types.ts'
+import { toAdmissionError } from '../../errors.ts'
+import { annotationOf, OUTCOMES_ANNOTATION } from '../../outcome/annotation.ts'
+import type { Finding } from '../evaluation.ts'
+import type { Inquiry } from '../facts/inquiry.ts'
+import type { HandOver } from '../hand-over/open.ts'
+import { withTold } from '../hand-over/record.ts'
+import { recordKey } from '../hand-over/record-key.ts'
+import type { EngineOptions } from '../isolate.ts'
+import type { PinningFailure } from '../pinning.ts'
+import type { EngineCall } from '../types.ts'
+import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
+import { publicFault } from './reporting.ts'
+
+/** The findings of the mutate phase: where a policy has no digest to go by, the reason is why there is none. */
+export function withPinningFailures(
+  findings: readonly Finding[],
+  failures: readonly PinningFailure[],
+): Finding[] {
+  return findings.map((finding) => {
+    const failure = failures.find(({ policy }) => policy === finding.prepared.policy)
+    if (failure === undefined || finding.isUnpinned === undefined) return finding
+    return { ...finding, status: 'error', message: failure.message }
+  })
+}
+
+/** An outage in the words of whoever met it first: a second round then changes nothing, and the API server shows one warning for all calls. */
+export function inFirstWords(
+  { seal, told }: HandOver,
+  findings: readonly Finding[],
+  options: EngineOptions,
+): Finding[] {
+  return findings.map((finding) => {
+    const record = told.get(recordKey(finding.prepared.policy, options.policies))
+    if (finding.status !== 'error' || record?.status !== 'error') return finding
+    const isSame = seal?.silent?.some(
+      ([host]) => finding.message.includes(host) && record.message.includes(host),
+    )
+    return isSame ? { ...finding, message: record.message, reasons: [] } : finding
+  })
+}
+
+/** What the validate phase knows beside its findings. */
+export interface Circumstances {
+  request: AdmissionRequest
+  call: EngineCall
+  options: EngineOptions
+  handOver: HandOver
+  inquiry: Inquiry
+}
+
+/**
+ * The findings of the validate phase with the cause in place of its effect: "has no digest" and "not evaluated" send people to their manifests when a
+ * registry or the key service is down. Only words change: what was against the request stays so.
+ */
+export async function explain(
+  findings: readonly Finding[],
+  known: Circumstances,
+): Promise<Finding[]> {
+  const { request, options } = known
+  const handOver = await withTold(known.handOver, request)
+  const unsealed = findings.some(({ isMissing }) => isMissing)
+    ? await whyUnsealed(known)
+    : undefined
+  return Promise.all(
+    inFirstWords(handOver, findings, options).map((finding): Finding | Promise<Finding> => {
+      if (!isForWantOfMutate(finding)) return finding
+      const { status, message } =
+        handOver.told.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
+      if ((status === 'fail' || status === 'error') && message)
+        return { ...finding, status, message, reasons: [] }
+      if (finding.isUnpinned) return whyUnpinned(finding, known)
+      if (unsealed === undefined) return finding
+      return {
+        ...finding,
+        status: 'error',
+        message: unsealed,
+      }
+    }),
+  )
+}
+
+function isForWantOfMutate({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
+  if (status !== 'fail' && status !== 'error') return false
+  return (
+    Boolean(isUnpinned || isMissing) || learned.some((each) => each.settled.status === 'uncovered')
+  )
+}
+
+/** Why there was no key to open a seal with, or to make one. Anybody can write a record that has no seal, so nothing of it is repeated. */
+async function whyUnsealed({
+  request,
+  handOver: { use },
+  options,
+  call,
+}: Circumstances): Promise<string | undefined> {
+  if (use.startsWith('unavailable')) return `the key service is ${use}`
+  if (!annotationOf(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY)) return undefined
+  try {
+    await options.keyRing?.current(options.now(), call.signal)
+    return NO_SEALING_KEY
+  } catch (thrown) {
+    return `${NO_SEALING_KEY}: ${publicFault(toAdmissionError(thrown, 'sealing')).message}`
+  }
+}
+
+/** Where the mutate phase could not hand its reason over, as with `kubectl debug` or without a sealing key, the registry is asked once more. */
+async function whyUnpinned(
+  finding: Finding,
+  { request, handOver, inquiry }: Circumstances,
+): Promise<Finding> {
+  const {
+    image,
+    message,
+    prepared: { policy },
+  } = finding
+  if (image === undefined || !policy.mutateDigest) return finding
+  if (isKept(request)) {
+    return {
+      ...finding,
+      message: `${message}: what a controller owns is not pinned, its owner has to name the digest`,
+    }
+  }
+  const isUnsealed =
+    /^(absent|unavailable)/.test(handOver.use) &&
+    annotationOf(request.object, OUTCOMES_ANNOTATION) !== undefined
+  if (!isUnsealed && !request.subResource) return finding
+  try {
+    await inquiry.resolve(image, policy)
+    return finding
+  } catch (thrown) {
+    const error = toAdmissionError(thrown, 'resolving')
+    if (error.code === 'INTERNAL') return finding
+    return { ...finding, status: 'error', message: unpinnedText([{ image, error }]) }
+  }
+}

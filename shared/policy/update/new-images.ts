@@ -1,0 +1,55 @@
+import { imagesOf, remember } from '../images.ts'
+import type { PreparedPolicy } from '../prepare.ts'
+import type { Subject } from '../subject.ts'
+
+/**
+ * True when a request brings in an image: then all of its images are judged as on creation. An UPDATE does so where a container has
+ * another image than before, whether or not a policy is about that one, or where an extractor of a policy finds one that it did not find.
+ */
+export async function bringsImages(
+  policies: readonly PreparedPolicy[],
+  subject: Subject,
+): Promise<boolean> {
+  const { update } = subject
+  if (update === undefined || update.images.added.size > 0) return true
+  if (policies.some((prepared) => extracted(prepared, subject)?.size)) return true
+  const failing = policies.filter((prepared) => extracted(prepared, subject) === undefined)
+  if (failing.length === 0) return false
+  // An extractor that fails may hide any image, but no new one in fields that stay as they were.
+  const { changesExtracted } = await import('./affected.ts')
+  return failing.some((prepared) => changesExtracted(prepared, subject))
+}
+
+/** True for an image that was not there before the request. */
+export function isNewImage(prepared: PreparedPolicy, subject: Subject, image: string): boolean {
+  const { update } = subject
+  if (update === undefined || update.images.added.has(image)) return true
+  return extracted(prepared, subject)?.has(image) ?? true
+}
+
+const NONE: ReadonlySet<string> = new Set()
+
+/** What the policy's own extractors find and did not find before; undefined where they fail. */
+function extracted(prepared: PreparedPolicy, subject: Subject): ReadonlySet<string> | undefined {
+  const { extractors } = prepared
+  if (extractors.length === 0) return NONE
+  return remember(prepared, subject, 'new images', () => {
+    const found = imagesOf(prepared, subject)
+    if (found.status === 'error') return undefined
+    const before = subject.update && imagesOf(prepared, subject.update.unchanged)
+    const known = before?.status === 'ok' ? before.map : {}
+    return new Set(
+      extractors.flatMap(({ name }) => addedTo(known[name] ?? [], found.map[name] ?? [])),
+    )
+  })
+}
+
+/** The images of a list that leaving some out of the old one does not explain. Its places have no names, so a second use or a move is new too. */
+export function addedTo(before: readonly string[], after: readonly string[]): string[] {
+  let next = 0
+  return after.filter((image) => {
+    const at = before.indexOf(image, next)
+    if (at >= 0) next = at + 1
+    return at < 0
+  })
+}

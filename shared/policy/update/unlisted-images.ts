@@ -1,0 +1,34 @@
+import type { Host } from '../../cel/types.ts'
+import { evaluate } from '../evaluate.ts'
+import { COUNTS } from '../image-library.ts'
+import { imagesOf } from '../images.ts'
+import type { PreparedPolicy } from '../prepare.ts'
+import type { Subject } from '../subject.ts'
+import { changesVerdict } from './affected.ts'
+import { addedTo } from './new-images.ts'
+
+/** True where an UPDATE may bring in an image that no extractor lists, as in `verifyImageSignatures(object.spec.image, …)`. */
+export function mayBringUnlisted(
+  prepared: PreparedPolicy,
+  subject: Subject,
+  unchanged: Subject,
+): boolean {
+  if (prepared.policy.attestors.length === 0 || !changesVerdict(prepared, subject)) return false
+  const listed = imagesOf(prepared, subject)
+  // Without any list, each field that the policy reads may be an image.
+  if (listed.status === 'error' || Object.keys(listed.map).length === 0) return true
+  const added = addedTo(askedAbout(prepared, unchanged), askedAbout(prepared, subject))
+  return added.some((image) => !listed.all.includes(image))
+}
+
+/** The images that validations ask about while they get no answer. Each runs alone, since one that fails hides those behind it. */
+function askedAbout(prepared: PreparedPolicy, subject: Subject): string[] {
+  const images: string[] = []
+  const host: Host = ({ name, args: [image] }) => {
+    if (COUNTS.has(name) && typeof image === 'string') images.push(image)
+    return { kind: 'pending' }
+  }
+  for (const validation of prepared.validations)
+    evaluate({ ...prepared, validations: [validation] }, subject, host)
+  return images
+}

@@ -1,0 +1,159 @@
+import { existsSync } from 'node:fs'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { compare } from '#functions/cli/build/budgets.ts'
+import { compareCel } from '#functions/cli/build/cel-sizes.ts'
+import { type BundleReport, bundleFunctions } from '#functions/cli/build/functions.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import { deploymentOf } from '#test/contract/deploy.ts'
+import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { load, policyDocument } from '#test/shared/policy/documents.ts'
+import { configWith, newKey } from '../policy-bundle/setup.ts'
+
+/** A text of each part that few deployments need, as it stands in minified code. */
+const RARE_PARTS = {
+  'the KMS client': 'TrentService',
+  'the client of Vault': 'x-vault-token',
+  'Notary Project envelopes': 'io.cncf.notary.signingScheme',
+  'transparency logs': 'inclusion promise does not verify',
+  revocation: 'issuingDistributionPoint',
+  attestations: 'must have only one layer',
+  'policy bundles': 'vnd.countersign.policies.v1+json',
+  'questions to clusters': 'requests to the cluster',
+  'the parser of YAML': 'YAMLParseError',
+}
+
+/** The texts of the modules of a bundle, by name. */
+async function modulesOf({ entry }: BundleReport): Promise<Map<string, string>> {
+  const folder = path.dirname(entry)
+  const names = (await readdir(folder)).filter((name) => name.endsWith('.mjs'))
+  const read = async (name: string) =>
+    [name, await readFile(path.join(folder, name), 'utf8')] as const
+  return new Map(await Promise.all(names.map(read)))
+}
+
+/** The texts of the entry and of what it imports at once. */
+function startOf(modules: ReadonlyMap<string, string>): string[] {
+  const names = new Set(['index.mjs'])
+  for (const name of names) {
+    for (const [, next] of modules.get(name)!.matchAll(/(?:from|import)"\.\/([^"]+)"/g))
+      names.add(next!)
+  }
+  return [...names].map((name) => modules.get(name)!)
+}
+
+describe('bundleFunctions', () => {
+  let folder: string
+  let plain: BundleReport[]
+  let rich: BundleReport[]
+  beforeAll(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'countersign-bundle-'))
+    plain = await bundleFunctions({
+      deployment: await deploymentOf([policyDocument()]),
+      outDir: path.join(folder, 'plain'),
+    })
+    const attestors = [{ name: 'a', notary: { certs: { value: pemOf(mintRoot()) } } }]
+    const { policies } = await load([policyDocument({ attestors })])
+    const config = configWith({ url: 'https://policies.example.com/prod.json' }, newKey())
+    rich = await bundleFunctions({
+      deployment: await createDeployment(config, policies),
+      outDir: path.join(folder, 'rich'),
+    })
+  })
+  afterAll(() => rm(folder, { recursive: true }))
+
+  describe.each(['lambda/mutate', 'lambda/validate', 'worker'])('%s', (name) => {
+    const among = (reports: BundleReport[]) => reports.find((report) => report.name === name)!
+    let modules: Map<string, string>
+    beforeAll(async () => {
+      modules = await modulesOf(among(plain))
+    })
+
+    test.each(Object.entries(RARE_PARTS))(
+      'holds %s, and does not load it at the start',
+      (_, part) => {
+        const has = (text: string) => text.includes(part)
+        expect([[...modules.values()].some(has), startOf(modules).some(has)]).toEqual([true, false])
+      },
+    )
+
+    test('has the same chunks whatever its config and policies are', async () => {
+      // Their names hold the hashes of their contents.
+      expect([...(await modulesOf(among(rich))).keys()]).toEqual([...modules.keys()])
+    })
+
+    test('reports the bytes that were written, and is within its budget', () => {
+      const { eagerBytes, totalBytes, deploymentBytes, over } = compare(among(plain))
+      expect(eagerBytes + deploymentBytes).toBe(Buffer.byteLength(startOf(modules).join('')))
+      expect(totalBytes + deploymentBytes).toBe(Buffer.byteLength([...modules.values()].join('')))
+      expect(over).toEqual([])
+    })
+
+    test('says whether its policies come from policy bundles', () => {
+      expect([among(plain).forAnyPolicy, among(rich).forAnyPolicy]).toEqual([undefined, true])
+    })
+  })
+
+  test('a Lambda function starts from one file, and every chunk loads beside it', async () => {
+    const report = plain.find(({ name }) => name === 'lambda/validate')!
+    const modules = await modulesOf(report)
+    expect(startOf(modules).length).toBe(1)
+    expect(modules.size).toBeGreaterThan(10)
+    for (const name of modules.keys()) await import(new URL(name, pathToFileURL(report.entry)).href)
+  })
+
+  test('has a function for image reviews where a cluster asks for them, and where none does that is gone', async () => {
+    const bundled = async (cluster: object) => {
+      const deployment = await deploymentOf([policyDocument()], {}, cluster)
+      return bundleFunctions({ deployment, outDir: folder, names: ['lambda/image-review'] })
+    }
+    const [report] = await bundled({ imageReview: true })
+    expect(compare(report!).over).toEqual([])
+    expect(existsSync(report!.entry)).toBe(true)
+    expect(await bundled({})).toEqual([])
+    expect(existsSync(report!.entry)).toBe(false)
+  })
+})
+
+describe('compare', () => {
+  const fits: BundleReport = {
+    name: 'lambda/validate',
+    entry: 'x',
+    deploymentBytes: 1000,
+    eagerBytes: 150_000,
+    ownBytes: 1e6,
+    totalBytes: 2e6,
+  }
+
+  test.each<[BundleReport & { loadMs?: number }, string[]]>([
+    [fits, []],
+    [{ ...fits, loadMs: 30 }, []],
+    [{ ...fits, eagerBytes: 151_000 }, ['151 KB loaded at the start, at most 150 KB']],
+    [{ ...fits, loadMs: 30.04 }, ['30.0 ms to load, at most 30 ms']],
+    [
+      { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, loadMs: 80 },
+      ['400 KB loaded at the start, at most 400 KB'],
+    ],
+    [{ ...fits, name: 'worker', totalBytes: 1_000_000 }, []],
+    [{ ...fits, name: 'worker', totalBytes: 1_001_000 }, ['1001 KB in all, at most 1000 KB']],
+  ])('%j is over budget by %j', (report, over) => {
+    expect(compare(report).over).toEqual(over)
+  })
+})
+
+describe('compareCel', () => {
+  test.each<[Parameters<typeof compareCel>[0], string[]]>([
+    [{ name: 'cel/core', bytes: 60_000, loadMs: 40 }, []],
+    [{ name: 'cel/core', bytes: 61_000, loadMs: 1 }, ['61 KB, at most 60 KB']],
+    [
+      { name: 'cel/regex', bytes: 86_000, loadMs: 40.2 },
+      ['86 KB, at most 85 KB', '40.2 ms to load, at most 40 ms'],
+    ],
+    [{ name: 'cel/all', bytes: 1_000_000, loadMs: 40 }, []],
+  ])('%j is over budget by %j', (measured, over) => {
+    expect(compareCel(measured).over).toEqual(over)
+  })
+})
