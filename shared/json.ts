@@ -410,3 +410,5 @@ function writeDouble(value: number): string {
   const text = writeInteger(value)
   return /[.e]/.test(text) ? text : `${text}.0`
 }
+
+export type JsonObject = { [key: string]: JsonValue }

@@ -64,6 +64,20 @@ describe('architecture', () => {
     expect(files.filter((file) => !used.has(file))).toEqual([])
   })
 
+  test('no two files export a type of the same name', async () => {
+    const homes = new Map<string, string[]>()
+    for (const file of files) {
+      const text = await readFile(path.join(ROOT, file), 'utf8')
+      for (const [, name] of text.matchAll(
+        /^export (?:abstract )?(?:interface|type|class) (\w+)/gm,
+      )) {
+        homes.set(name!, [...(homes.get(name!) ?? []), file])
+      }
+    }
+    expect(homes.get('Config')).toEqual(['functions/deployment/config.ts'])
+    expect([...homes].filter(([, where]) => where.length > 1)).toEqual([])
+  })
+
   test('the engine imports nothing of Node and only packages that run everywhere', () => {
     const foreign = imports.filter(
       ({ from, to }) =>

@@ -10,7 +10,7 @@ import { followBundles } from '#functions/policy-bundle/follow.ts'
 import type { ContextPorts } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/facts/types.ts'
 import { createIsolate } from '#shared/engine/isolate.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
 
 /** Gives the part that talks to registries, when it is first needed. */
 export type LiveLoader = () => Promise<{ createLive: typeof createLive }>
@@ -73,7 +73,7 @@ function assembly(config: Config, platform: Platform, live: LiveLoader): Assembl
       },
       now,
     })
-    const engine: Partial<ImagePolicyEngine> = {
+    const engine: Partial<Engine> = {
       ...(flows.mutate && { mutate: flows.mutate(isolate) }),
       ...(flows.validate && { validate: flows.validate(isolate) }),
     }

@@ -92,7 +92,7 @@ type Sure<S, P> = {
 }[keyof P]
 
 /** A copy of the value with the schema's defaults filled in, and every fault that was found. */
-export interface Checked<S> {
+export interface SchemaResult<S> {
   value: FromSchema<S>
   faults: readonly Fault[]
 }
@@ -105,7 +105,7 @@ export function checkSchema<const S extends Schema>(
   schema: S,
   value: unknown,
   formats: Formats = {},
-): Checked<S> {
+): SchemaResult<S> {
   const faults: Fault[] = []
   const walk: Walk = {
     formats,

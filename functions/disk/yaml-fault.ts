@@ -1,7 +1,7 @@
 import { type Document, isAlias, visit, type YAMLParseError } from 'yaml'
 
 /** What is wrong with a text as YAML, and where: an offset in it. */
-export interface YamlFault {
+export interface YamlSyntaxFault {
   offset: number
   message: string
 }
@@ -14,7 +14,7 @@ const FIXES: { readonly [Code in YAMLParseError['code']]?: string } = {
 }
 
 /** Everything that keeps a document from being read, aliases without an anchor included. */
-export function yamlFaults(document: Document): YamlFault[] {
+export function yamlFaults(document: Document): YamlSyntaxFault[] {
   const faults = document.errors.map(({ code, pos, message }) => ({
     offset: pos[0],
     message: FIXES[code] ?? message,

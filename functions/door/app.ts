@@ -9,7 +9,7 @@ import {
 import type { ClientCertificate } from '#functions/platform/ports.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { Bytes } from '#shared/bytes.ts'
-import type { EngineCall, ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { DEADLINE_RESERVE_MS } from '#shared/limits.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
@@ -42,7 +42,7 @@ export interface Transport {
 export interface AppOptions {
   deployment: Deployment
   /** The flows this app answers for; a route exists for each of them. */
-  engine: Partial<ImagePolicyEngine>
+  engine: Partial<Engine>
   /** Loads what answers ImageReviews; without it there is no route for them. */
   imageReviews?: (() => Promise<ImageReviews>) | undefined
   maxBodyBytes: number

@@ -17,14 +17,14 @@ export interface Credentials {
 }
 
 /** Why somebody was not let in, for the log only: the caller always gets the same empty 404. */
-export type Refusal = 'cluster' | 'token' | 'bearer' | 'address' | 'certificate' | 'expired'
+export type AuthFailure = 'cluster' | 'token' | 'bearer' | 'address' | 'certificate' | 'expired'
 
-export type Access =
+export type Authentication =
   | { status: 'granted'; cluster: ClusterConfig }
-  | { status: 'refused'; refusal: Refusal; cluster?: string }
+  | { status: 'refused'; refusal: AuthFailure; cluster?: string }
 
 /** Lets callers in or not. */
-export type Authenticator = (credentials: Credentials) => Promise<Access>
+export type Authenticator = (credentials: Credentials) => Promise<Authentication>
 
 /** Every list of hashes is compared at this length, so that time tells nothing about what is configured. */
 const SLOTS = 2
@@ -118,6 +118,8 @@ function isKnown(
   )
 }
 
-function firstRefusal(requirements: readonly (readonly [Refusal, boolean])[]): Refusal | undefined {
+function firstRefusal(
+  requirements: readonly (readonly [AuthFailure, boolean])[],
+): AuthFailure | undefined {
   return requirements.find(([, met]) => !met)?.[0]
 }

@@ -7,12 +7,7 @@ import {
 } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
-import type {
-  EngineCall,
-  EngineDecision,
-  ImagePolicyEngine,
-  ReviewPhase,
-} from '#shared/engine/types.ts'
+import type { Engine, EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
 import { AdmissionError, type ErrorCode, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
@@ -25,7 +20,7 @@ export const AUDIT_POLICY_SET = 'image-policy-set'
 export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
 
 /** What decides about a request in one phase. */
-export type Flow = ImagePolicyEngine[Phase]
+export type Flow = Engine[Phase]
 
 /** One call to answer: whose, and the body as it was read. */
 export interface Call extends Omit<EngineCall, 'signal' | 'scope' | 'policies'> {

@@ -6,7 +6,7 @@ import type { App } from '#functions/door/app.ts'
 import { jsonLog } from '#functions/door/log.ts'
 import { type TlsClientAuth, verifiedCertificate } from '#functions/platform/certificate-worker.ts'
 import { portableHash } from '#functions/platform/hash-portable.ts'
-import type { Environment } from '#functions/platform/ports.ts'
+import type { EnvVars } from '#functions/platform/ports.ts'
 import { MAX_BODY_BYTES } from '#shared/limits.ts'
 
 const deployment = parseDeployment(text)
@@ -22,7 +22,7 @@ let app: App | undefined
 
 /** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */
 export default {
-  fetch(request: Request, env: Environment, context?: Context): Response | Promise<Response> {
+  fetch(request: Request, env: EnvVars, context?: Context): Response | Promise<Response> {
     app ??= compose(
       deployment,
       { env, log, hash: portableHash, maxBodyBytes: MAX_BODY_BYTES },

@@ -14,11 +14,11 @@ import type {
 import type { AwsCredentials } from './kms/aws.ts'
 
 /** Environment variables of a process, or bindings of a Worker: where secrets are looked up by name. */
-export type Environment = Readonly<Record<string, unknown>>
+export type EnvVars = Readonly<Record<string, unknown>>
 
 /** What a runtime brings along. */
 export interface Platform {
-  env: Environment
+  env: EnvVars
   log: LogPort
   hash: HashPort
   /** Largest body that can be read here, bytes. */
@@ -37,14 +37,14 @@ export interface Platform {
 }
 
 /** A secret by its name. Throws `CONFIG_INVALID` when the variable is not set. */
-export function secretFrom(env: Environment, name: string): string {
+export function secretFrom(env: EnvVars, name: string): string {
   const value = Object.hasOwn(env, name) ? env[name] : undefined
   if (typeof value === 'string' && value.trim() !== '') return value.trim()
   throw new AdmissionError('CONFIG_INVALID', `variable ${name} is not set, but the config names it`)
 }
 
 /** Every variable the config names that is not set. */
-export function missingVariables(config: Config, env: Environment): string[] {
+export function missingVariables(config: Config, env: EnvVars): string[] {
   const { key } = config.outcomes
   const { vault } = config.kms
   const names = [
@@ -108,7 +108,7 @@ export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: s
 }
 
 /** The AWS credentials of the environment, as Lambda sets them, or undefined. */
-export function awsCredentials(env: Environment): AwsCredentials | undefined {
+export function awsCredentials(env: EnvVars): AwsCredentials | undefined {
   const [accessKeyId, secretAccessKey, sessionToken] = [
     env.AWS_ACCESS_KEY_ID,
     env.AWS_SECRET_ACCESS_KEY,
@@ -150,7 +150,7 @@ export function keyRingFrom(config: Config, platform: Platform, kms: KmsPort): K
   }
 }
 
-function toSecret(kid: string, name: string, env: Environment): RingSecret {
+function toSecret(kid: string, name: string, env: EnvVars): RingSecret {
   const secret: Bytes | undefined = fromBase64(secretFrom(env, name))
   if (secret === undefined) {
     throw new AdmissionError('CONFIG_INVALID', `variable ${name} holds no standard base64`)

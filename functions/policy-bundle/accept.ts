@@ -22,7 +22,7 @@ export interface Accepted {
 const BATCH = 10
 
 /** What of a bundle tells it from another. */
-export type Place = Pick<Accepted, 'hash'> & { payload: Pick<PolicyPayload, 'sequence'> }
+export type BundleIdentity = Pick<Accepted, 'hash'> & { payload: Pick<PolicyPayload, 'sequence'> }
 
 /**
  * A signed payload as a deployment of this config, unless it is the one that is in use: then undefined. Throws `POLICY_BUNDLE_REFUSED` when it
@@ -33,7 +33,7 @@ export type Place = Pick<Accepted, 'hash'> & { payload: Pick<PolicyPayload, 'seq
 export async function acceptPayload(
   bytes: Uint8Array,
   config: Config,
-  inUse: Place | undefined,
+  inUse: BundleIdentity | undefined,
   now: number,
 ): Promise<Accepted | undefined> {
   const payload = readPayload(bytes)
@@ -54,7 +54,10 @@ export async function acceptPayload(
 }
 
 /** False for the bundle that is in use itself. Throws `POLICY_BUNDLE_REFUSED` for an older one, and for another one of the same sequence. */
-export function isNewer({ payload: { sequence }, hash }: Place, inUse: Place | undefined): boolean {
+export function isNewer(
+  { payload: { sequence }, hash }: BundleIdentity,
+  inUse: BundleIdentity | undefined,
+): boolean {
   if (inUse === undefined || sequence > inUse.payload.sequence) return true
   if (hash === inUse.hash) return false
   const than = `sequence ${inUse.payload.sequence} is in use`

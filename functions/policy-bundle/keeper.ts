@@ -18,7 +18,7 @@ import { type Accepted, acceptPayload, checkExpiry, isNewer } from './accept.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleFault } from './faults.ts'
 import { type BundleKey, bundleKey } from './key.ts'
-import { bundleRecord, type Outcome, outcomeOf } from './report.ts'
+import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
 import { fetchBundle, nameOf } from './source/fetch.ts'
 
 /** What an app is made of whose policies come from bundles. */
@@ -159,7 +159,7 @@ class PolicyKeeper implements Keeper {
     this.#report(outcome, now)
   }
 
-  async #outcome(): Promise<Outcome> {
+  async #outcome(): Promise<RefreshResult> {
     const where = nameOf(this.#settings.source)
     try {
       const found = await withTimeout(
@@ -204,7 +204,7 @@ class PolicyKeeper implements Keeper {
     return true
   }
 
-  #report(outcome: Outcome, now: number): void {
+  #report(outcome: RefreshResult, now: number): void {
     const { platform, flows, deployment } = this.#options
     const metrics = platform.metrics === true && deployment.config.metrics !== false
     // That nothing has changed is no news; its age is.

@@ -3,12 +3,12 @@ import type { AdmissionError } from '#shared/errors.ts'
 import type { Accepted } from './accept.ts'
 
 /** What came of looking for a bundle. */
-export type Outcome =
+export type RefreshResult =
   | { kind: 'swapped' | 'current'; accepted: Accepted | undefined }
   | { kind: 'refused' | 'failed'; error: AdmissionError; accepted: Accepted | undefined }
 
 /** The outcome that an error is. */
-export function outcomeOf(error: AdmissionError, accepted: Accepted | undefined): Outcome {
+export function outcomeOf(error: AdmissionError, accepted: Accepted | undefined): RefreshResult {
   const kind = error.code === 'POLICY_BUNDLE_REFUSED' ? 'refused' : 'failed'
   return { kind, error, accepted }
 }
@@ -30,7 +30,7 @@ const DEFINITION = [
  * it carries both as embedded metrics.
  */
 export function bundleRecord(
-  outcome: Outcome,
+  outcome: RefreshResult,
   { phase, ageMs, now, metrics }: { phase: string; ageMs: number; now: number; metrics: boolean },
 ): Record<string, unknown> {
   const { kind, accepted } = outcome

@@ -1,5 +1,5 @@
-import { getOwn, isJsonObject } from '../json.ts'
-import type { AdmissionRequest, JsonObject } from './types.ts'
+import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
+import type { AdmissionRequest } from './types.ts'
 
 /**
  * True for what a controller keeps as it made it: it would write a change back, or take the object for somebody else's and make another, for

@@ -4,6 +4,7 @@ import {
   copyJson,
   getOwn,
   isJsonObject,
+  type JsonObject,
   type JsonValue,
   parseJson,
   stringifyJson,
@@ -20,7 +21,7 @@ import {
   valueAt,
   withMember,
 } from './pointer.ts'
-import type { JsonObject, JsonPatchOperation } from './types.ts'
+import type { JsonPatchOperation } from './types.ts'
 
 /** The base64 of a JSON patch, as `response.patch` carries it. */
 export function encodePatch(patch: readonly JsonPatchOperation[]): string {

@@ -1,6 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import { getOwn, isJsonObject, type JsonValue, setOwn } from '../json.ts'
-import type { JsonObject } from './types.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../json.ts'
 
 /** One segment of a JSON pointer, `~` and `/` escaped. */
 export function escapePointer(segment: string): string {

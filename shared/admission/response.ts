@@ -22,7 +22,7 @@ import {
 export type Phase = 'mutate' | 'validate'
 
 /** An AdmissionReview as an answer. */
-export interface ReviewAnswer {
+export interface ResponseReview {
   apiVersion: typeof ADMISSION_API_VERSION
   kind: 'AdmissionReview'
   response: AdmissionResponse
@@ -33,7 +33,7 @@ export interface ReviewAnswer {
  * decision holds: a denial has a code ≥ 400 and a message and no patch, a validate answer never has a patch, warnings and audit
  * annotations are cleaned and cut to what the API server keeps.
  */
-export function toReview(uid: string, decision: Decision, phase: Phase): ReviewAnswer {
+export function toReview(uid: string, decision: Decision, phase: Phase): ResponseReview {
   const response: AdmissionResponse = { uid, allowed: decision.allowed }
   if (!decision.allowed) response.status = toStatus(decision.status)
   else if (phase === 'mutate' && decision.patch.length > 0) {
@@ -48,10 +48,10 @@ export function toReview(uid: string, decision: Decision, phase: Phase): ReviewA
 }
 
 /** Optional parts of a decision that admits. */
-export type Admission = Partial<Omit<Decision, 'allowed' | 'status'>>
+export type AdmitOptions = Partial<Omit<Decision, 'allowed' | 'status'>>
 
 /** A decision that admits. */
-export function admitted(parts: Admission = {}): Decision {
+export function admitted(parts: AdmitOptions = {}): Decision {
   return { allowed: true, patch: [], warnings: [], auditAnnotations: {}, record: {}, ...parts }
 }
 

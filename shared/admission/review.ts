@@ -1,4 +1,4 @@
-import { copyJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { copyJson, getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_IDENTIFIER_CHARS } from '../limits.ts'
 import { describe, isAbsent, quote, Reader } from './reader.ts'
 import {
@@ -6,7 +6,6 @@ import {
   type AdmissionRequest,
   type GroupVersionKind,
   type GroupVersionResource,
-  type JsonObject,
   type Operation,
   type UserInfo,
 } from './types.ts'

@@ -1,4 +1,4 @@
-import type { JsonValue } from '../json.ts'
+import type { JsonObject, JsonValue } from '../json.ts'
 
 /** `admission.k8s.io/v1` with its JSON names. */
 export const ADMISSION_API_VERSION = 'admission.k8s.io/v1'
@@ -23,8 +23,6 @@ export interface UserInfo {
 }
 
 export type Operation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT'
-
-export type JsonObject = { [key: string]: JsonValue }
 
 /** A checked AdmissionRequest. `object` and `oldObject` are null where the API server sends null. */
 export interface AdmissionRequest {

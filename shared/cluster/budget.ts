@@ -16,7 +16,7 @@ export interface Bounds {
 }
 
 /** The share of one review: what its calls go by, and how many there were. */
-export class Budget {
+export class CallBudget {
   readonly context: CallContext
   calls = 0
   #bytes = 0

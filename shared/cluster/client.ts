@@ -20,7 +20,7 @@ import {
 import { asClusterFault, refusal, unusable } from './fault.ts'
 import { collectionPath, groupPath, labelQuery, objectPath } from './path.ts'
 import { withoutRedirects } from './redirects.ts'
-import type { ClusterClient, ClusterSession, JsonRecord, Place } from './types.ts'
+import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'
 
 export interface ClusterOptions {
   /** `https://host[:port]`. */
@@ -97,11 +97,11 @@ class Session implements ClusterSession {
     return found
   }
 
-  async get(place: Place, name: string): Promise<JsonRecord | null> {
+  async get(place: Collection, name: string): Promise<JsonRecord | null> {
     return (await this.#object(place, name)).found
   }
 
-  async list(place: Place, labels: JsonRecord): Promise<JsonRecord> {
+  async list(place: Collection, labels: JsonRecord): Promise<JsonRecord> {
     const path = collectionPath(place)
     const { body } = await this.#read(path, labelQuery(labels))
     if (body !== undefined && Array.isArray(getOwn(body, 'items'))) return body
@@ -124,7 +124,10 @@ class Session implements ClusterSession {
     return name
   }
 
-  async #object(place: Place, name: string): Promise<{ found: JsonRecord | null; bytes: number }> {
+  async #object(
+    place: Collection,
+    name: string,
+  ): Promise<{ found: JsonRecord | null; bytes: number }> {
     const path = objectPath(place, name)
     const { body, absent, bytes } = await this.#read(path)
     if (body === undefined) {

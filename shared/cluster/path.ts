@@ -1,6 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
-import type { Place } from './types.ts'
+import type { Collection } from './types.ts'
 
 /** A part of a DNS name, as groups, versions, resources and namespaces are. */
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/
@@ -19,7 +19,7 @@ export function groupPath(apiVersion: string): string {
 }
 
 /** The path of the objects of a place. Throws `CLUSTER_REFUSED`. */
-export function collectionPath({ apiVersion, resource, namespace }: Place): string {
+export function collectionPath({ apiVersion, resource, namespace }: Collection): string {
   const base = groupPath(apiVersion)
   if (!LABEL.test(resource)) refuse('a resource', resource)
   if (namespace === '') return `${base}/${resource}`
@@ -28,7 +28,7 @@ export function collectionPath({ apiVersion, resource, namespace }: Place): stri
 }
 
 /** The path of one object. Names are whatever a path segment takes: those of RBAC have colons. Throws `CLUSTER_REFUSED`. */
-export function objectPath(place: Place, name: string): string {
+export function objectPath(place: Collection, name: string): string {
   const isSegment = name !== '' && name !== '.' && name !== '..' && !/[/%]/.test(name)
   if (!isSegment || name.length > MAX_NAME_CHARS) refuse('the name of an object', name)
   return `${collectionPath(place)}/${encodeURIComponent(name)}`

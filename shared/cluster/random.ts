@@ -1,5 +1,5 @@
 import { compileRegex } from '../cel/regex/engine.ts'
-import type { Node } from '../cel/regex/node.ts'
+import type { RegexNode } from '../cel/regex/node.ts'
 import { parse } from '../cel/regex/parse.ts'
 import { MAX_RANDOM_CHARS } from '../limits.ts'
 
@@ -30,7 +30,7 @@ class Maker {
     this.#draw = draw
   }
 
-  make(node: Node): string {
+  make(node: RegexNode): string {
     switch (node.op) {
       case 'literal':
         return this.#text(node.runes)
@@ -55,7 +55,7 @@ class Maker {
     }
   }
 
-  #either(subs: readonly Node[]): string {
+  #either(subs: readonly RegexNode[]): string {
     const chosen = subs[this.#draw(subs.length)]
     return chosen === undefined ? '' : this.make(chosen)
   }

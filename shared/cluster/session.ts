@@ -6,14 +6,14 @@ import {
   MAX_HTTP_CALLS,
   MAX_HTTP_REVIEW_BYTES,
 } from '../limits.ts'
-import { Budget } from './budget.ts'
+import { CallBudget } from './budget.ts'
 import type {
   ClusterSession,
+  Collection,
   ContextPorts,
   HttpCall,
   HttpClient,
   JsonRecord,
-  Place,
 } from './types.ts'
 
 /** A host call of a policy that is about what surrounds the request. */
@@ -42,20 +42,20 @@ const RARE_PARTS = {
 /** What policies of one review ask of the world beside images. Whoever calls it asks everything once. */
 export class ContextSession {
   readonly #options: ContextOptions
-  readonly #budgets: { cluster: Budget; http: Budget }
+  readonly #budgets: { cluster: CallBudget; http: CallBudget }
   readonly #client: ClusterSession | undefined
 
   constructor(options: ContextOptions) {
     const { ports, cluster, signal } = options
     this.#options = options
     this.#budgets = {
-      cluster: new Budget(signal, {
+      cluster: new CallBudget(signal, {
         calls: MAX_CLUSTER_CALLS,
         bytes: MAX_CLUSTER_REVIEW_BYTES,
         code: 'CLUSTER_REFUSED',
         what: 'requests to the cluster',
       }),
-      http: new Budget(signal, {
+      http: new CallBudget(signal, {
         calls: MAX_HTTP_CALLS,
         bytes: MAX_HTTP_REVIEW_BYTES,
         code: 'HTTP_REFUSED',
@@ -81,7 +81,7 @@ export class ContextSession {
    */
   async answer({ name, args }: ContextCall, namespace: string | undefined): Promise<JsonValue> {
     const [first = '', second = '', third = '', fourth = null] = args
-    const place = (): Place => ({
+    const place = (): Collection => ({
       apiVersion: String(first),
       resource: String(second),
       namespace: namespace ?? String(third ?? ''),

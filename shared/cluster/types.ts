@@ -7,7 +7,7 @@ export interface JsonRecord {
 }
 
 /** Where objects of one kind are: in a namespace, or for an empty one in all of them or in none. */
-export interface Place {
+export interface Collection {
   /** `v1`, or `group/version`. */
   apiVersion: string
   /** As in a URL: `configmaps`. */
@@ -23,9 +23,9 @@ export interface ClusterSession {
   /** The namespace of that name, at most `NAMESPACE_TTL_MS` old; null when there is none. */
   namespace(name: string): Promise<JsonRecord | null>
   /** An object; null when there is none. */
-  get(place: Place, name: string): Promise<JsonRecord | null>
+  get(place: Collection, name: string): Promise<JsonRecord | null>
   /** A list object, its `items` those with all of the labels. */
-  list(place: Place, labels: JsonValue): Promise<JsonRecord>
+  list(place: Collection, labels: JsonValue): Promise<JsonRecord>
   /** The resource that objects of a kind are. */
   resourceOf(apiVersion: string, kind: string): Promise<string>
 }

@@ -1,5 +1,5 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import type { Subject } from '../policy/subject.ts'
+import type { RequestView } from '../policy/request-view.ts'
 import { type Applied, applyConditions } from './evaluation.ts'
 import type { Inquiry } from './facts/inquiry.ts'
 import { learnNamespace } from './facts/namespace.ts'
@@ -12,7 +12,7 @@ import type { EngineCall } from './types.ts'
  */
 export async function applyPolicies(
   selected: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   call: EngineCall,
   { options }: Isolate,
   inquiry: Inquiry,

@@ -5,7 +5,7 @@ import { type EvaluationResult, evaluate, matchConditions } from '../policy/eval
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import type { Subject } from '../policy/subject.ts'
+import type { RequestView } from '../policy/request-view.ts'
 import { uncovered } from './facts/call-parts.ts'
 import { describe } from './facts/inconclusive.ts'
 import type { Inquiry } from './facts/inquiry.ts'
@@ -69,7 +69,7 @@ export interface Applied {
  */
 export function applyConditions(
   policies: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   now: () => number,
   counting?: ReadonlySet<string>,
 ): Applied {
@@ -105,7 +105,7 @@ function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding 
  */
 export async function evaluateAll(
   policies: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   { ledger, inquiry, exemptions }: { ledger: CallLedger; inquiry: Inquiry; exemptions: Exemptions },
 ): Promise<Finding[]> {
   const findings = new Map<PreparedPolicy, Finding>()
@@ -134,7 +134,7 @@ export async function evaluateAll(
  */
 function evaluateOnce(
   prepared: PreparedPolicy,
-  subject: Subject,
+  subject: RequestView,
   ledger: CallLedger,
   exemption: PartialExemption | undefined,
 ): Finding | undefined {
@@ -166,7 +166,7 @@ function withExceptions(found: Finding, exemption: PartialExemption | undefined)
 function failed(
   prepared: PreparedPolicy,
   message: string,
-  subject: Subject,
+  subject: RequestView,
   ledger: CallLedger,
 ): Finding {
   const images = imagesOf(prepared, subject)
@@ -192,7 +192,7 @@ function hostOf({ policy }: PreparedPolicy, ledger: CallLedger, pass: Pass): Hos
 function toFinding(
   prepared: PreparedPolicy,
   result: Exclude<EvaluationResult, { status: 'pending' }>,
-  subject: Subject,
+  subject: RequestView,
   ledger: CallLedger,
 ): Finding {
   if (result.status === 'error') return failed(prepared, result.message, subject, ledger)

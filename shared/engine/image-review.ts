@@ -3,7 +3,7 @@ import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { FactSet } from '../outcome/facts.ts'
 import { type ReviewNeeds, reviewNeeds } from '../policy/analysis/image-review-needs.ts'
-import { type Subject, subjectOf } from '../policy/subject.ts'
+import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import { applyPolicies } from './application.ts'
 import { evaluateAll, type Finding } from './evaluation.ts'
@@ -52,7 +52,7 @@ async function decideReview(
   isolate: Isolate,
   needs: KnownNeeds,
 ): Promise<EngineDecision> {
-  const subject = subjectOf(podRequest(review, uid))
+  const subject = viewOf(podRequest(review, uid))
   // One for both, so that each image is resolved once and has one digest for all of them.
   const inquiry = isolate.inquiryFor(call)
   const findings = await Promise.all(
@@ -73,7 +73,7 @@ function withoutDoubt(finding: Finding, { isAskedByImages }: ReviewNeeds): Findi
 
 /** What policies of one scope found. What counts as evidence for one scope counts for no other: anybody may write policies in a namespace. */
 async function findingsOf(
-  subject: Subject,
+  subject: RequestView,
   call: EngineCall,
   isolate: Isolate,
   inquiry: Inquiry,

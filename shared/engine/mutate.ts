@@ -11,7 +11,7 @@ import {
   SEAL_ANNOTATION,
 } from '../outcome/annotation.ts'
 import { decide } from '../policy/decide.ts'
-import { subjectOf } from '../policy/subject.ts'
+import { viewOf } from '../policy/request-view.ts'
 import { applyPolicies } from './application.ts'
 import { appliedPolicies } from './applied.ts'
 import { evaluateAll } from './evaluation.ts'
@@ -31,14 +31,14 @@ import {
 } from './messages/reporting.ts'
 import { pinImages } from './pinning.ts'
 import { requireEvidence } from './required.ts'
-import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
+import type { Engine, EngineCall, EngineDecision } from './types.ts'
 
 /**
  * The mutate flow: pins digests, evaluates the policies on the pinned object, writes what that proved. It always allows and never
  * throws for anything a request can cause; what it could not do, validate does or refuses. Upstream denies here already when a digest
  * cannot be resolved; here the record says so in upstream's words, and validate denies with them.
  */
-export function createMutate(isolate: Isolate): ImagePolicyEngine['mutate'] {
+export function createMutate(isolate: Isolate): Engine['mutate'] {
   return async (request, call) => {
     try {
       return request.object !== null && isPatchable(request)
@@ -57,10 +57,10 @@ async function mutate(
 ): Promise<EngineDecision> {
   const { options } = isolate
   const inquiry = isolate.inquiryFor(call)
-  const first = subjectOf(sent)
+  const first = viewOf(sent)
   const kept = await keepDigests(first, call, isolate)
   const request = withPatches(sent, kept)
-  const original = request === sent ? first : subjectOf(request, first)
+  const original = request === sent ? first : viewOf(request, first)
   if (await isAtRest(original, call, isolate)) return unchanged(request, kept)
   const selected = await isolate.select(request, call)
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
@@ -71,7 +71,7 @@ async function mutate(
   const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)
   const ledger = new CallLedger(handOver.facts, { isSealed: () => false })
   // With nothing to pin it is the same object, and its images are known already.
-  const subject = pinned === request ? original : subjectOf(pinned, original)
+  const subject = pinned === request ? original : viewOf(pinned, original)
   const { exemptions } = applied
   const evaluated = await evaluateAll(applied.policies, subject, { ledger, inquiry, exemptions })
   const found = requireEvidence([...applied.findings, ...evaluated], subject, ledger)

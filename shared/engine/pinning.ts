@@ -3,7 +3,7 @@ import { type AdmissionError, toAdmissionError } from '../errors.ts'
 import { isPinned, pinPatches } from '../image/pin.ts'
 import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import type { Subject } from '../policy/subject.ts'
+import type { RequestView } from '../policy/request-view.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import { isNewImage } from '../policy/update/new-images.ts'
 import type { Inquiry } from './facts/inquiry.ts'
@@ -28,7 +28,7 @@ export interface PinningFailure {
  */
 export async function pinImages(
   policies: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   inquiry: Inquiry,
 ): Promise<Pinning> {
   const { extraction } = subject
@@ -98,7 +98,7 @@ async function digestOf(
 }
 
 /** An update leaves the images alone that were there before: another text would start their containers again. */
-export function imagesToPin(prepared: PreparedPolicy, subject: Subject): readonly string[] {
+export function imagesToPin(prepared: PreparedPolicy, subject: RequestView): readonly string[] {
   if (!prepared.policy.mutateDigest) return []
   const images = imagesOf(prepared, subject)
   if (images.status === 'error') return []

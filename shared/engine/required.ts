@@ -1,4 +1,4 @@
-import { runsImages, type Subject } from '../policy/subject.ts'
+import { type RequestView, runsImages } from '../policy/request-view.ts'
 import type { Finding } from './evaluation.ts'
 import type { CallLedger } from './facts/ledger.ts'
 
@@ -9,7 +9,7 @@ import type { CallLedger } from './facts/ledger.ts'
  */
 export function requireEvidence(
   findings: readonly Finding[],
-  subject: Subject,
+  subject: RequestView,
   ledger: CallLedger,
 ): Finding[] {
   if (!runsImages(subject)) return [...findings]

@@ -30,7 +30,7 @@ export interface EngineDecision extends Decision {
 }
 
 /** The two flows over one engine. Neither throws for anything a request or the outside world can cause. */
-export interface ImagePolicyEngine {
+export interface Engine {
   mutate(request: AdmissionRequest, call: EngineCall): Promise<EngineDecision>
   validate(request: AdmissionRequest, call: EngineCall): Promise<EngineDecision>
 }

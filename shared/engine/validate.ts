@@ -4,7 +4,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
 import { isPinned } from '../image/pin.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import { type Subject, subjectOf } from '../policy/subject.ts'
+import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import { applyPolicies } from './application.ts'
 import { evaluateAll } from './evaluation.ts'
@@ -19,14 +19,14 @@ import {
 } from './hand-over/open.ts'
 import type { Isolate } from './isolate.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
-import type { EngineCall, EngineDecision, ImagePolicyEngine } from './types.ts'
+import type { Engine, EngineCall, EngineDecision } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
 
 /**
  * The validate flow: evaluates the policies on the final object with what the seal proves, live for the rest, and decides. It never
  * throws for anything a request can cause; what goes wrong denies.
  */
-export function createValidate(isolate: Isolate): ImagePolicyEngine['validate'] {
+export function createValidate(isolate: Isolate): Engine['validate'] {
   return async (request, call) => {
     try {
       return await validate(request, call, isolate)
@@ -43,7 +43,7 @@ async function validate(
 ): Promise<EngineDecision> {
   const { options } = isolate
   const inquiry = isolate.inquiryFor(call)
-  const subject = subjectOf(request)
+  const subject = viewOf(request)
   const selected = await isolate.select(request, call)
   const isNew = await bringsImages(selected, subject)
   const concerned = await concernedOf(selected, subject, { call, isolate, inquiry, isNew })
@@ -81,7 +81,7 @@ async function validate(
 /** Of the policies that match, those that have to judge the request. Objects live on after their creation, and most of what happens to them is nobody's business. */
 async function concernedOf(
   selected: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   {
     isNew,
     call,
@@ -100,6 +100,6 @@ async function concernedOf(
 }
 
 /** The mutate phase pins only what an update brings in, and nothing lasting is known of a tag that stood there before. */
-function canBeSealed(image: string, { update }: Subject): boolean {
+function canBeSealed(image: string, { update }: RequestView): boolean {
   return update === undefined || update.images.added.has(image) || isPinned(image)
 }

@@ -1,6 +1,6 @@
-import type { AdmissionRequest, GroupVersionKind, JsonObject } from '../admission/types.ts'
+import type { AdmissionRequest, GroupVersionKind } from '../admission/types.ts'
 import { AdmissionError, type Fault } from '../errors.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_FAULTS, MAX_IMAGES, MAX_LISTED_FAULTS } from '../limits.ts'
 import type { ExtractedImage } from './types.ts'
 

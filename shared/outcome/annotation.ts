@@ -1,7 +1,7 @@
 import { escapePointer } from '../admission/pointer.ts'
-import type { JsonObject, JsonPatchOperation } from '../admission/types.ts'
+import type { JsonPatchOperation } from '../admission/types.ts'
 import { utf8 } from '../bytes.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_ANNOTATIONS_BYTES } from '../limits.ts'
 
 /** The readable record of what the mutate phase found. It decides nothing. */

@@ -2,7 +2,7 @@ import type { Activation, Frame } from '../cel/run/frame.ts'
 import type { Program } from '../cel/run/program.ts'
 import { CelError } from '../cel/values.ts'
 import { MAX_ATTESTOR_TEXT_CHARS } from '../limits.ts'
-import { AttestorValue, type Material } from './image-library.ts'
+import { AttestorValue, type EvaluateAttestorInputs } from './image-library.ts'
 
 /** An attestor with texts that expressions give, planned. */
 export interface PlannedAttestor {
@@ -25,7 +25,10 @@ export function attestorValues(
   return values
 }
 
-function materialOf(attestor: PlannedAttestor, activation: () => Activation): Material {
+function materialOf(
+  attestor: PlannedAttestor,
+  activation: () => Activation,
+): EvaluateAttestorInputs {
   let known: { result: readonly string[] | CelError; pending: boolean } | undefined
   return (frame) => {
     known ??= evaluate(attestor, activation(), frame)

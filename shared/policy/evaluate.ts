@@ -9,8 +9,8 @@ import type { PartialExemption } from './exemption.ts'
 import { COUNTS } from './image-library.ts'
 import { hasDigest, imagesOf, matchesImage } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
+import { type RequestView, runsImages } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
-import { runsImages, type Subject } from './subject.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /** Whether a policy that is about the request, unless its namespace says otherwise, is to be applied to it. */
@@ -26,7 +26,7 @@ export type ConditionsResult =
  * the failurePolicy (upstream takes the name for all labels there are). Then evaluates the match conditions in order (image-validating-policy.md 3.7): the first `false` decides, even behind an error;
  * errors without a `false` are the failurePolicy's business.
  */
-export function matchConditions(prepared: PreparedPolicy, subject: Subject): ConditionsResult {
+export function matchConditions(prepared: PreparedPolicy, subject: RequestView): ConditionsResult {
   const selected = selectsNamespace(prepared, subject)
   if (selected !== undefined) return selected
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
@@ -46,7 +46,7 @@ export function matchConditions(prepared: PreparedPolicy, subject: Subject): Con
 /** Undefined when the namespace matches. */
 function selectsNamespace(
   { policy }: PreparedPolicy,
-  { request, namespace: { state } }: Subject,
+  { request, namespace: { state } }: RequestView,
 ): ConditionsResult | undefined {
   const { namespaceSelector } = policy.matchConstraints
   const object = state.status === 'known' ? state.object : null
@@ -90,7 +90,7 @@ export type EvaluationResult =
  */
 export function evaluate(
   prepared: PreparedPolicy,
-  subject: Subject,
+  subject: RequestView,
   host: Host,
   exemption?: PartialExemption,
 ): EvaluationResult {
@@ -125,7 +125,7 @@ const NO_EXCEPTIONS: PartialExemption['variable'] = { allowedImages: [], allowed
 /** Variables are evaluated at most once per pass: what waited for the host in one pass is asked again in the next. */
 function activationOf(
   prepared: PreparedPolicy,
-  subject: Subject,
+  subject: RequestView,
   images: Readonly<Record<string, readonly string[]>>,
   exemption: PartialExemption | undefined,
 ): Activation {
@@ -143,7 +143,7 @@ function activationOf(
 /** Every matched image that the request brings in must be pinned; the first that is not fails the policy before anything is looked up. */
 function missingDigest(
   prepared: PreparedPolicy,
-  subject: Subject,
+  subject: RequestView,
   images: readonly string[],
 ): EvaluationResult | undefined {
   for (const image of images) {
@@ -160,7 +160,7 @@ function missingDigest(
 }
 
 /** A policy verifies only its own images: of any other, no attestor counts and nothing is asked. */
-function matchedOnly(prepared: PreparedPolicy, subject: Subject, host: Host): Host {
+function matchedOnly(prepared: PreparedPolicy, subject: RequestView, host: Host): Host {
   return (call) => {
     const [image] = call.args
     if (!COUNTS.has(call.name) || typeof image !== 'string') return host(call)

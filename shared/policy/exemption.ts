@@ -8,7 +8,7 @@ import { failsOpen } from './decide.ts'
 import { compileGlob } from './glob.ts'
 import { TAG_CALL } from './image-library.ts'
 import type { Glob } from './plain-glob.ts'
-import type { Subject } from './subject.ts'
+import type { RequestView } from './request-view.ts'
 import type { CompiledException, CompiledPolicy, ImagesResult } from './types.ts'
 
 /** What the exceptions of a policy say about one request. */
@@ -39,7 +39,7 @@ export type JudgedImages = { status: 'pending' } | ImagesResult
 /** The exceptions of one policy, ready to be asked about any number of requests. */
 export interface Exceptions {
   /** `now` is epoch milliseconds; `counting` names the exceptions that count, all of them when absent. */
-  about(subject: Subject, now: number, counting?: ReadonlySet<string>): Exemption
+  about(subject: RequestView, now: number, counting?: ReadonlySet<string>): Exemption
 }
 
 /** An exception whose expressions are planned. */
@@ -80,7 +80,7 @@ export function prepareExceptions(
 function about(
   all: readonly Prepared[],
   isLenient: boolean,
-  subject: Subject,
+  subject: RequestView,
   now: number,
 ): Exemption {
   const applying: Prepared[] = []
@@ -105,7 +105,7 @@ export function isExpired(
 }
 
 /** The first `false` decides, even behind an error, as for the conditions of a policy; a text says what could not be evaluated. */
-function matches({ name, conditions }: Prepared, subject: Subject): boolean | string {
+function matches({ name, conditions }: Prepared, subject: RequestView): boolean | string {
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   let error: string | undefined
   for (const condition of conditions) {

@@ -9,14 +9,14 @@ import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
 
 /** The texts that the expressions of an attestor give in this evaluation. */
-export type Material = (frame: Frame) => readonly string[] | CelError
+export type EvaluateAttestorInputs = (frame: Frame) => readonly string[] | CelError
 
 /** What `attestors.<name>` is. Only its name leaves the expression, and the texts that expressions give it where it has some. */
 export class AttestorValue extends Opaque {
   readonly type = 'kyverno.Attestor'
   readonly key: string
-  readonly material: Material | undefined
-  constructor(name: string, material?: Material) {
+  readonly material: EvaluateAttestorInputs | undefined
+  constructor(name: string, material?: EvaluateAttestorInputs) {
     super()
     this.key = name
     this.material = material

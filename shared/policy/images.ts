@@ -6,7 +6,7 @@ import { plainSpellings, spellings } from '../image/spelling.ts'
 import { CEL_POLICY_COST, MAX_IMAGES, MAX_REFERENCE_CHARS } from '../limits.ts'
 import type { Glob } from './plain-glob.ts'
 import type { PreparedPolicy } from './prepare.ts'
-import type { Subject } from './subject.ts'
+import type { RequestView } from './request-view.ts'
 import type { ImagesResult } from './types.ts'
 
 /** Whether an image is one that the policy is about. */
@@ -16,7 +16,7 @@ export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error';
  * The matched images of a request: the containers of a Pod template and the policy's own extractors, filtered by
  * `matchImageReferences` (image-validating-policy.md 3.8, 5.1). An extractor of a policy takes the place of one of the same name.
  */
-export function imagesOf(prepared: PreparedPolicy, subject: Subject): ImagesResult {
+export function imagesOf(prepared: PreparedPolicy, subject: RequestView): ImagesResult {
   return remember(prepared, subject, 'images', () => collect(prepared, subject))
 }
 
@@ -27,7 +27,7 @@ export function imagesOf(prepared: PreparedPolicy, subject: Subject): ImagesResu
  */
 export function matchesImage(
   prepared: PreparedPolicy,
-  subject: Subject,
+  subject: RequestView,
   image: string,
 ): ImageMatch {
   const { references } = prepared
@@ -43,7 +43,7 @@ const MATCHED: ImageMatch = { status: 'ok', matched: true }
 const SPELLINGS = {}
 const DIGESTS = {}
 
-function textsOf(subject: Subject, image: string): Texts {
+function textsOf(subject: RequestView, image: string): Texts {
   return remember(SPELLINGS, subject, image, () =>
     image.length > MAX_REFERENCE_CHARS
       ? undefined
@@ -55,7 +55,7 @@ function textsOf(subject: Subject, image: string): Texts {
 type Texts = { all: readonly string[]; plain: readonly string[] } | undefined
 
 /** Whether an image is pinned, or why it is no reference. */
-export function hasDigest(subject: Subject, image: string): boolean | AdmissionError {
+export function hasDigest(subject: RequestView, image: string): boolean | AdmissionError {
   return remember(DIGESTS, subject, image, () => {
     try {
       return parseReference(image).digest !== undefined
@@ -66,7 +66,7 @@ export function hasDigest(subject: Subject, image: string): boolean | AdmissionE
   })
 }
 
-function collect(prepared: PreparedPolicy, subject: Subject): ImagesResult {
+function collect(prepared: PreparedPolicy, subject: RequestView): ImagesResult {
   if (subject.extraction.status === 'error') return subject.extraction
   const found: Record<string, readonly string[]> = { ...subject.extraction.found.map }
   const budget = budgetOf(prepared, subject)
@@ -88,7 +88,7 @@ function collect(prepared: PreparedPolicy, subject: Subject): ImagesResult {
 
 function filter(
   prepared: PreparedPolicy,
-  subject: Subject,
+  subject: RequestView,
   found: Record<string, readonly string[]>,
 ): ImagesResult {
   const map: Record<string, string[]> = Object.create(null)
@@ -147,12 +147,12 @@ function isStrings(value: unknown): value is string[] {
 }
 
 /** Everything that finds and matches the images of one request for one policy draws from one budget. */
-function budgetOf(prepared: PreparedPolicy, subject: Subject): Budget {
+function budgetOf(prepared: PreparedPolicy, subject: RequestView): Budget {
   return remember(prepared, subject, 'budget', () => ({ limit: CEL_POLICY_COST, spent: 0 }))
 }
 
 /** Each owner has its own keys, so that one key always holds the result of one kind of question. */
-export function remember<T>(owner: object, subject: Subject, key: string, make: () => T): T {
+export function remember<T>(owner: object, subject: RequestView, key: string, make: () => T): T {
   let known = subject.memo.get(owner)
   if (known === undefined) {
     known = new Map()

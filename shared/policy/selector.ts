@@ -1,6 +1,6 @@
-import type { AdmissionRequest, JsonObject } from '../admission/types.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
 import { unreachable } from '../errors.ts'
-import { getOwn, isJsonObject } from '../json.ts'
+import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import type { LabelSelector } from './types.ts'
 
 /** Labels as a selector sees them. */

@@ -9,12 +9,12 @@ import {
 } from '../limits.ts'
 
 /** A JSON object from a registry. Ask it with `Object.hasOwn` semantics only: `field` does. */
-export interface JsonObject {
+export interface RegistryObject {
   [key: string]: JsonValue
 }
 
 /** The object in the bytes; throws `REGISTRY_RESPONSE_INVALID` when they are not strict UTF-8, not JSON, too deep, too many values, or no object. */
-export function parseJsonObject(bytes: Uint8Array, what: string): JsonObject {
+export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject {
   const value = parse(bytes, what)
   if (isObject(value)) return value
   throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
@@ -26,12 +26,12 @@ export function maxValuesOf(bytes: Uint8Array): number {
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
 }
 
-export function isObject(value: JsonValue | undefined): value is JsonObject {
+export function isObject(value: JsonValue | undefined): value is RegistryObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** An own field of an object: `__proto__`, `constructor` and the like are fields here as any other. */
-export function field(object: JsonObject, name: string): JsonValue | undefined {
+export function field(object: RegistryObject, name: string): JsonValue | undefined {
   return Object.hasOwn(object, name) ? object[name] : undefined
 }
 

@@ -2,7 +2,7 @@ import { type Bytes, digestBytes, sha256Digest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES } from '../limits.ts'
-import { field, isObject, type JsonObject, parseJsonObject } from './json-object.ts'
+import { field, isObject, parseJsonObject, type RegistryObject } from './json-object.ts'
 import type { Descriptor, Manifest } from './types.ts'
 
 /** The image index of OCI, which referrers and fallback tags use. */
@@ -41,7 +41,7 @@ export async function readManifest(
  * The descriptors of an index that can be used. Those without a sound digest, size or media type are left out, as cosign
  * does: anyone who may push may add one. A missing or odd `artifactType` is no reason, because registries lose and rewrite it.
  */
-export function descriptorsOf(index: JsonObject): readonly Descriptor[] {
+export function descriptorsOf(index: RegistryObject): readonly Descriptor[] {
   const entries = field(index, 'manifests')
   return Array.isArray(entries) ? entries.flatMap((entry) => parseDescriptor(entry) ?? []) : []
 }
@@ -70,7 +70,7 @@ export function essenceOf(contentType: string | null): string {
   return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? ''
 }
 
-function mediaTypeOf(json: JsonObject, contentType: string | null, what: string): string {
+function mediaTypeOf(json: RegistryObject, contentType: string | null, what: string): string {
   const sent = essenceOf(contentType)
   const stated = field(json, 'mediaType') ?? sent
   if (typeof stated !== 'string' || !isKnown(stated)) {
@@ -86,7 +86,7 @@ function isKnown(mediaType: string): boolean {
 }
 
 /** The annotations that are strings of a bearable length, on a prototype-free record: keys come from outside. */
-function stringsOf(annotations: JsonObject): Record<string, string> {
+function stringsOf(annotations: RegistryObject): Record<string, string> {
   const strings: Record<string, string> = Object.create(null)
   for (const [key, value] of Object.entries(annotations)) {
     if (typeof value === 'string' && value.length <= MAX_LAYER_ANNOTATION_BYTES)

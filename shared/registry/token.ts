@@ -6,7 +6,7 @@ import {
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
-import { field, type JsonObject, parseJsonObject } from './json-object.ts'
+import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
 
 /** What is asked of a token service. The scope is ours, never the challenge's. */
 export interface TokenRequest {
@@ -59,7 +59,7 @@ function toHttp(request: TokenRequest): GuardedRequest {
 }
 
 /** Milliseconds from the request on. */
-function lifetimeOf(body: JsonObject): number {
+function lifetimeOf(body: RegistryObject): number {
   const seconds = field(body, 'expires_in')
   if (typeof seconds !== 'number' || seconds < 0) return REGISTRY_TOKEN_TTL_MS
   return Math.min(seconds * 1000, MAX_REGISTRY_TOKEN_TTL_MS)

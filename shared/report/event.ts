@@ -1,7 +1,7 @@
-import type { AdmissionRequest, JsonObject, Operation } from '../admission/types.ts'
+import type { AdmissionRequest, Operation } from '../admission/types.ts'
 import type { AppliedPolicy, EngineDecision, ReviewPhase } from '../engine/types.ts'
 import { pinnedDigest } from '../image/pin.ts'
-import { getOwn, isJsonObject } from '../json.ts'
+import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MAX_EVENT_PROPERTIES, MAX_RECORDED, MAX_RECORDED_CHARS } from '../limits.ts'
 
 /** Results as reports spell them. `warn`: admitted without having been looked at, since failurePolicy is Ignore. */

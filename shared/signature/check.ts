@@ -4,25 +4,25 @@ import type { SignedContent } from './content.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from './keys/key.ts'
 import type { KmsKeys } from './keys/kms.ts'
 import { publicKeyFromPem } from './keys/pem.ts'
-import type { Checked } from './layouts/examine.ts'
-import type { SigstoreMaterial } from './sigstore/attestor.ts'
+import type { SignatureVerdict } from './layouts/examine.ts'
+import type { SignerAndTrust } from './sigstore/attestor.ts'
 import type { SigstoreSigner } from './sigstore/types.ts'
 import type { CheckStep, CosignAttestor, CosignKeyAttestor, HashAlgorithm } from './types.ts'
 import { quote } from './untrusted.ts'
 
 /** Finds out whether the attestor made a signature. Never rejects. */
-export type Check = (content: SignedContent) => Promise<Checked>
+export type SignatureCheck = (content: SignedContent) => Promise<SignatureVerdict>
 
 /** A yes by a key, with what KMS has to know to confirm it. */
 type CheckedByKey =
-  | (Checked & { kind: 'yes'; algorithm: SignatureAlgorithm })
-  | (Checked & { kind: 'no' })
+  | (SignatureVerdict & { kind: 'yes'; algorithm: SignatureAlgorithm })
+  | (SignatureVerdict & { kind: 'no' })
 
 /** Where keys and trust come from. */
 export interface KeySources {
   keys: Cache<VerifyingKey>
   /** By the hash of the attestor. */
-  trusts: Cache<SigstoreMaterial>
+  trusts: Cache<SignerAndTrust>
   /** Epoch milliseconds. */
   now: () => number
   kms: KmsKeys
@@ -30,7 +30,10 @@ export interface KeySources {
 }
 
 /** The check for one cosign attestor in one request: who signed, who witnessed it, and what the signer said beside it. */
-export function createCheck(attestor: CosignAttestor, sources: KeySources): Check {
+export function createSignatureCheck(
+  attestor: CosignAttestor,
+  sources: KeySources,
+): SignatureCheck {
   return async (content) => {
     try {
       const checked = await (attestor.kind === 'cosign-key'
@@ -50,7 +53,7 @@ async function checkByKey(
   content: SignedContent,
   attestor: CosignKeyAttestor,
   sources: KeySources,
-): Promise<Checked> {
+): Promise<SignatureVerdict> {
   const { key: source, hash, hashAlgorithm, trust } = attestor
   const { kms, signal } = sources
   const key =
@@ -61,7 +64,7 @@ async function checkByKey(
   if (byKey.kind !== 'yes') return byKey
   const signer = 'kms' in source ? `${source.kms} (${byKey.signer})` : byKey.signer
   const wanted = { key, ...(hashAlgorithm === undefined ? {} : { hashAlgorithm }) }
-  const checked: Checked =
+  const checked: SignatureVerdict =
     trust === undefined ? byKey : await checkBySigstore(content, attestor, wanted, sources)
   if (checked.kind !== 'yes') return checked
   const { algorithm } = byKey
@@ -77,7 +80,7 @@ async function checkBySigstore(
   attestor: CosignAttestor,
   key: Omit<SigstoreSigner & { key: VerifyingKey }, 'spki'> | undefined,
   { trusts, now }: KeySources,
-): Promise<Checked> {
+): Promise<SignatureVerdict> {
   const { checkSigstore } = await import('./sigstore/check.ts')
   const { trust, ...known } = await materialOf(attestor, trusts)
   const signer = key === undefined ? known.signer : { ...key, spki: key.key.spki }
@@ -101,14 +104,14 @@ const WITNESSED: Readonly<Record<CosignAttestor['kind'], string>> = {
 }
 
 /** A no after what has passed. */
-function failed({ steps = [] }: Checked, check: string, detail: string): Checked {
+function failed({ steps = [] }: SignatureVerdict, check: string, detail: string): SignatureVerdict {
   return { kind: 'no', detail, steps: [...steps, { check, passed: false, detail }] }
 }
 
 async function materialOf(
   attestor: CosignAttestor,
-  trusts: Cache<SigstoreMaterial>,
-): Promise<SigstoreMaterial> {
+  trusts: Cache<SignerAndTrust>,
+): Promise<SignerAndTrust> {
   const known = trusts.get(attestor.hash, 0)
   if (known !== undefined) return known
   const { loadMaterial } = await import('./sigstore/attestor.ts')
@@ -130,10 +133,10 @@ function couldNotLoad(cause: unknown): never {
 
 /** Only what was signed satisfies them: annotations of a layer are anybody's who may push (image-validating-policy.md 4.6). */
 function checkAnnotations(
-  checked: Checked,
+  checked: SignatureVerdict,
   { annotations = {} }: SignedContent,
   attestor: CosignAttestor,
-): Checked {
+): SignatureVerdict {
   const wanted = Object.entries(attestor.annotations ?? {})
   for (const [name, expected] of wanted) {
     const found = Object.hasOwn(annotations, name) ? annotations[name] : undefined

@@ -4,7 +4,7 @@ import { type CallerCredential, userOf } from './caller.ts'
 import { urlFaults } from './client-config.ts'
 
 /** What an API server needs to know to ask about images. */
-export interface ImagePolicyOptions {
+export interface ReviewPluginTarget {
   /** `<endpoint>/v1/<cluster>/<token>/image-review`. */
   url: string
   /** Absolute folder on the machine of the API server where its files are. */
@@ -18,7 +18,7 @@ export interface ImagePolicyOptions {
 }
 
 /** `imagePolicy` of the plugin's configuration (specs/kubernetes-admission.md 9.3). */
-export interface ImagePolicy {
+export interface ReviewPluginConfig {
   kubeConfigFile: string
   /** Seconds; -1 keeps nothing. */
   allowTTL: number
@@ -29,9 +29,9 @@ export interface ImagePolicy {
 }
 
 /** The plugin, as an AdmissionConfiguration and `--enable-admission-plugins` call it. */
-export const IMAGE_POLICY_PLUGIN = 'ImagePolicyWebhook'
+export const REVIEW_PLUGIN = 'ImagePolicyWebhook'
 /** The kubeconfig of the plugin, beside the AdmissionConfiguration. */
-export const IMAGE_POLICY_KUBECONFIG = 'image-policy-kubeconfig.yaml'
+export const REVIEW_PLUGIN_KUBECONFIG = 'image-policy-kubeconfig.yaml'
 
 /** What the API server itself takes where nothing is said, seconds. */
 export const DEFAULT_ALLOW_TTL_SECONDS = 300
@@ -42,13 +42,13 @@ const MAX_RETRY_BACKOFF_MS = 300_000
 const KEEPS_NOTHING = -1
 
 /** The `imagePolicy` of a cluster. Nothing is left to defaults, and nothing is admitted because nobody answered. */
-export function imagePolicyOf({
+export function reviewPluginConfig({
   folder,
   allowTTLSeconds = DEFAULT_ALLOW_TTL_SECONDS,
   denyTTLSeconds = DEFAULT_DENY_TTL_SECONDS,
-}: ImagePolicyOptions): ImagePolicy {
+}: ReviewPluginTarget): ReviewPluginConfig {
   return {
-    kubeConfigFile: `${folder}/${IMAGE_POLICY_KUBECONFIG}`,
+    kubeConfigFile: `${folder}/${REVIEW_PLUGIN_KUBECONFIG}`,
     // 0 would be the default.
     allowTTL: allowTTLSeconds || KEEPS_NOTHING,
     denyTTL: denyTTLSeconds || KEEPS_NOTHING,
@@ -58,7 +58,7 @@ export function imagePolicyOf({
 }
 
 /** The kubeconfig of the plugin: its `server` is called as it is, and holds the token of the cluster. */
-export function imagePolicyKubeconfig(options: ImagePolicyOptions): object {
+export function reviewPluginKubeconfig(options: ReviewPluginTarget): object {
   const { url, caBundle } = options
   const cluster = {
     server: url,
@@ -77,7 +77,7 @@ export function imagePolicyKubeconfig(options: ImagePolicyOptions): object {
 /**
  * What an API server would not start with (specs/kubernetes-admission.md 9.3), and what it would start with and not be safe: everything at once.
  */
-export function imagePolicyFaults(policy: ImagePolicy, url: string): Fault[] {
+export function reviewPluginFaults(policy: ReviewPluginConfig, url: string): Fault[] {
   const { kubeConfigFile, allowTTL, denyTTL, retryBackoff, defaultAllow } = policy
   const faults: Fault[] = urlFaults(url).map((message) => ({ path: 'server', message }))
   const add = (name: string, message: string | undefined) => {

@@ -1,6 +1,6 @@
 import { compareTexts } from '../policy/types.ts'
 import { type CallerCredential, userOf } from './caller.ts'
-import { IMAGE_POLICY_PLUGIN, type ImagePolicy } from './image-review.ts'
+import { REVIEW_PLUGIN, type ReviewPluginConfig } from './image-review.ts'
 import type { WebhookTarget } from './types.ts'
 
 /** What an API server is started with. */
@@ -14,7 +14,7 @@ export interface ServerOptions {
   /** Folders of manifest-based admission below it, by plugin; none for configurations that are objects. */
   manifests?: { mutating: string; validating: string; policies?: string }
   /** Of ImagePolicyWebhook; the plugin is not there when absent. */
-  imagePolicy?: ImagePolicy
+  imagePolicy?: ReviewPluginConfig
 }
 
 /**
@@ -53,7 +53,7 @@ const AUTHORITY = /^https:\/\/(?<host>\[[^\]]*\]|[^/?#:]*)(?::(?<port>[0-9]+))?/
 
 /** The AdmissionConfiguration that leads to kubeconfigs and to manifests; undefined when an API server needs none. */
 export function admissionConfiguration(options: ServerOptions): object | undefined {
-  const plugins = [...webhookPlugins(options), ...imagePolicyPlugins(options)]
+  const plugins = [...webhookPlugins(options), ...reviewPlugins(options)]
   if (plugins.length === 0) return undefined
   return { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'AdmissionConfiguration', plugins }
 }
@@ -88,8 +88,6 @@ function webhookPlugins({ folder, credentials, manifests }: ServerOptions): obje
   ]
 }
 
-function imagePolicyPlugins({ imagePolicy }: ServerOptions): object[] {
-  return imagePolicy === undefined
-    ? []
-    : [{ name: IMAGE_POLICY_PLUGIN, configuration: { imagePolicy } }]
+function reviewPlugins({ imagePolicy }: ServerOptions): object[] {
+  return imagePolicy === undefined ? [] : [{ name: REVIEW_PLUGIN, configuration: { imagePolicy } }]
 }

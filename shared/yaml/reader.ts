@@ -14,7 +14,7 @@ import {
 } from 'yaml'
 import { isJsonObject, type JsonValue, setOwn } from '../json.ts'
 import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits.ts'
-import { jsonOf, resolve, Unreadable } from './scalars.ts'
+import { jsonOf, NotJson, resolve } from './scalars.ts'
 
 /** One thing that keeps a document from being JSON, and where. */
 export interface YamlFault {
@@ -47,7 +47,7 @@ export function readNodes(
 }
 
 /** Ends a document that has become too large. */
-class TooMuch extends Unreadable {}
+class TooMuch extends NotJson {}
 
 class Reader {
   readonly faults: YamlFault[] = []
@@ -71,7 +71,7 @@ class Reader {
 
   /** A fault for what was thrown; null stands for what could not be read. */
   #note(thrown: unknown): null {
-    if (!(thrown instanceof Unreadable)) throw thrown
+    if (!(thrown instanceof NotJson)) throw thrown
     this.faults.push({ node: thrown.node, message: thrown.message })
     return null
   }
@@ -103,7 +103,7 @@ class Reader {
     }
     const target = alias.resolve(this.#document)
     if (target !== undefined) return this.#read(target, depth + 1)
-    return this.#note(new Unreadable(alias, `alias *${alias.source} has no anchor before it`))
+    return this.#note(new NotJson(alias, `alias *${alias.source} has no anchor before it`))
   }
 
   /** The keys of the map itself win over those merged into it. */
@@ -127,9 +127,9 @@ class Reader {
   #set(map: { [key: string]: JsonValue }, node: Node, value: JsonValue): void {
     const key = keyText(node)
     if (key === undefined) {
-      this.#note(new Unreadable(node, 'a key must be a string, a number or a boolean'))
+      this.#note(new NotJson(node, 'a key must be a string, a number or a boolean'))
     } else if (Object.hasOwn(map, key)) {
-      this.#note(new Unreadable(node, `key ${JSON.stringify(key)} occurs twice`))
+      this.#note(new NotJson(node, `key ${JSON.stringify(key)} occurs twice`))
     } else setOwn(map, key, value)
   }
 
@@ -137,7 +137,7 @@ class Reader {
   #merge(key: Node, value: JsonValue): JsonValue[] {
     const maps = Array.isArray(value) ? value : [value]
     if (maps.every(isJsonObject)) return maps
-    this.#note(new Unreadable(key, 'map merge requires map or sequence of maps as the value'))
+    this.#note(new NotJson(key, 'map merge requires map or sequence of maps as the value'))
     return []
   }
 }
@@ -154,7 +154,7 @@ export function keyText(node: unknown): string | undefined {
     const value = resolve(node)
     return value === null ? undefined : String(value)
   } catch (thrown) {
-    if (!(thrown instanceof Unreadable)) throw thrown
+    if (!(thrown instanceof NotJson)) throw thrown
     return undefined
   }
 }

@@ -5,7 +5,7 @@ import { JsonDouble, type JsonValue, parseJson } from '../json.ts'
 /** Scalars as Go's YAML library resolves them: YAML 1.1, with a few rules of its own. */
 
 /** What keeps a node from being JSON. */
-export class Unreadable extends Error {
+export class NotJson extends Error {
   readonly node: Node
   constructor(node: Node, message: string) {
     super(message)
@@ -18,7 +18,7 @@ type Resolved = string | bigint | number | boolean | null
 
 const TAG = 'tag:yaml.org,2002:'
 
-/** What Go makes of a scalar. Throws `Unreadable`. */
+/** What Go makes of a scalar. Throws `NotJson`. */
 export function resolve(node: Scalar): Resolved {
   // The text without its quotes; the value is the same but for a few tags the library knows whatever the schema.
   const text = node.source ?? ''
@@ -40,7 +40,7 @@ export function resolve(node: Scalar): Resolved {
 
 function tagged(node: Scalar, tag: string, value: Resolved): Resolved {
   if (tag === 'float' && typeof value === 'bigint') return Number(value)
-  if (kindOf(value) !== tag) throw new Unreadable(node, `cannot decode ${kindOf(value)} as ${tag}`)
+  if (kindOf(value) !== tag) throw new NotJson(node, `cannot decode ${kindOf(value)} as ${tag}`)
   return value
 }
 
@@ -60,12 +60,12 @@ function kindOf(value: Resolved): string {
 
 function binary(node: Scalar, text: string): string {
   const bytes = fromBase64(text.replaceAll(/\s/g, ''))
-  if (bytes === undefined) throw new Unreadable(node, 'not base64')
+  if (bytes === undefined) throw new NotJson(node, 'not base64')
   try {
     return fromUtf8(bytes)
   } catch {
     // Go would write the bytes as they are, and then it is no JSON text.
-    throw new Unreadable(node, 'binary that is not UTF-8 text')
+    throw new NotJson(node, 'binary that is not UTF-8 text')
   }
 }
 
@@ -121,7 +121,7 @@ function toInteger(sign: string, digits: string): bigint {
 export function jsonOf(node: Scalar, value: Resolved): JsonValue {
   if (typeof value === 'bigint') return integerOf(node, value)
   if (typeof value !== 'number') return value
-  if (!Number.isFinite(value)) throw new Unreadable(node, `${node.source} is not a JSON number`)
+  if (!Number.isFinite(value)) throw new NotJson(node, `${node.source} is not a JSON number`)
   if (!Number.isInteger(value)) return value
   // Go writes floats from 1e21 on with an exponent, and those stay floats.
   return Math.abs(value) < 1e21 ? integerOf(node, BigInt(value)) : new JsonDouble(value)
@@ -129,7 +129,7 @@ export function jsonOf(node: Scalar, value: Resolved): JsonValue {
 
 function integerOf(node: Scalar, value: bigint): JsonValue {
   if (!Number.isFinite(Number(value))) {
-    throw new Unreadable(node, `${node.source} is not a JSON number`)
+    throw new NotJson(node, `${node.source} is not a JSON number`)
   }
   return parseJson(value.toString())
 }

@@ -1,9 +1,10 @@
 import { createApp } from '#functions/door/app.ts'
 import { toLambdaHandler } from '#functions/entries/lambda/handler.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import { sealContext } from '#shared/outcome/context.ts'
 import { secretKeyRing } from '#shared/outcome/keyring.ts'
@@ -72,7 +73,7 @@ function reviewText(request: AdmissionRequest): string {
   return JSON.stringify({ apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request })
 }
 
-function validateBench(name: string, engine: ImagePolicyEngine, object: JsonObject): Bench {
+function validateBench(name: string, engine: Engine, object: JsonObject): Bench {
   const request = requestFor(object)
   let record: Readonly<Record<string, unknown>> = {}
   return {
@@ -86,12 +87,7 @@ function validateBench(name: string, engine: ImagePolicyEngine, object: JsonObje
   }
 }
 
-function mutateBench(
-  name: string,
-  engine: ImagePolicyEngine,
-  object: JsonObject,
-  runs = 200,
-): Bench {
+function mutateBench(name: string, engine: Engine, object: JsonObject, runs = 200): Bench {
   let record: Readonly<Record<string, unknown>> = {}
   return {
     name,
@@ -103,7 +99,7 @@ function mutateBench(
   }
 }
 
-async function doorBench(engine: ImagePolicyEngine, object: JsonObject): Promise<Bench> {
+async function doorBench(engine: Engine, object: JsonObject): Promise<Bench> {
   const token = 'a'.repeat(32)
   const clusters = [{ name: 'prod', tokens: [toHex(await sha256(utf8(token)))], timeouts: {} }]
   // The door reads nothing else of a deployment.

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { readTest } from '#functions/cli/test/document.ts'
 import { type Inputs, readInputs } from '#functions/cli/test/inputs.ts'
 import type { Row } from '#functions/cli/test/judge.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { Tally } from '#test/conformance/cel.ts'
 import { foldersWith, Replay } from '#test/conformance/kyverno.ts'
 import { layOutCliCases, runCliCase } from '#test/conformance/kyverno-cli.ts'

@@ -1,7 +1,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import type { JsonObject } from '#shared/admission/types.ts'
-import { getOwn, isJsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
+import {
+  getOwn,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  stringifyJson,
+} from '#shared/json.ts'
 import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'

@@ -1,5 +1,4 @@
-import type { JsonObject } from '#shared/admission/types.ts'
-import { isJsonObject } from '#shared/json.ts'
+import { isJsonObject, type JsonObject } from '#shared/json.ts'
 
 /** One resource of an API. */
 export interface Resource {

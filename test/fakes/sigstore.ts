@@ -1,8 +1,8 @@
 import {
-  type BundleOptions as AnyBundle,
+  type SigstoreBundleOptions as AnyBundle,
   LocalSigstore,
 } from '#functions/local/sigstore/authority.ts'
-import type { Logged } from '#functions/local/sigstore/log.ts'
+import type { LogSubmission } from '#functions/local/sigstore/log.ts'
 
 /** The Sigstore of `functions/local`, at a fixed time and with documents that tests change at will. */
 
@@ -36,7 +36,7 @@ export class SigstoreWorld extends LocalSigstore {
     return super.bundle(options)
   }
 
-  override entry(about: Logged, options: BundleOptions): Json {
+  override entry(about: LogSubmission, options: BundleOptions): Json {
     return super.entry(about, options)
   }
 }

@@ -6,11 +6,12 @@ import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
-import type { AdmissionRequest, Decision, JsonObject } from '#shared/admission/types.ts'
-import { createImagePolicyEngine } from '#shared/engine/engine.ts'
+import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
+import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
-import type { EngineCall, EngineDecision, ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits.ts'
 import { secretKeyRing } from '#shared/outcome/keyring.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -32,7 +33,7 @@ export interface World {
   push(name: string, by: readonly KeyName[], layout?: SignatureLayout): Promise<PushedImage>
   /** The policies of documents that must load without a fault. */
   load(texts: readonly string[]): Promise<readonly CompiledPolicy[]>
-  engine(policies: readonly string[], options?: Partial<EngineOptions>): Promise<ImagePolicyEngine>
+  engine(policies: readonly string[], options?: Partial<EngineOptions>): Promise<Engine>
   /** As it was when it was made, but for the images: no faults, nothing asked, the clock at its start. */
   reset(): void
   close(): Promise<void>
@@ -100,7 +101,7 @@ export async function createWorld(): Promise<World> {
         }),
         verifier: createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) }),
       }
-      return createImagePolicyEngine({
+      return createEngine({
         policies: await policiesOf(texts),
         live: async () => live,
         keyRing: secretKeyRing([{ kid: 'test', secret: new Uint8Array(32).fill(7) }], nodeHash),
@@ -204,7 +205,7 @@ export function said({ allowed, status, warnings }: Decision): string {
 
 /** Mutate, then validate what came out of it; `between` is what somebody did in the meantime. */
 export async function admit(
-  engine: ImagePolicyEngine,
+  engine: Engine,
   object: JsonObject,
   options: {
     between?: (object: JsonObject) => JsonObject

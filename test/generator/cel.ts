@@ -1,6 +1,6 @@
 import { instantiate, Substitution } from '#shared/cel/compile/check/infer.ts'
 import type { Environment } from '#shared/cel/compile/environment.ts'
-import type { Signature } from '#shared/cel/compile/signatures.ts'
+import type { OverloadSignature } from '#shared/cel/compile/signatures.ts'
 import {
   BOOL,
   BYTES,
@@ -25,7 +25,7 @@ import type { Random } from '#test/generator/random.ts'
 
 interface Call {
   name: string
-  signature: Signature
+  signature: OverloadSignature
 }
 
 interface Local {

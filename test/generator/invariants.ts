@@ -5,7 +5,7 @@ import { toTagged } from '#shared/cel/library/tagged.ts'
 import type { Activation } from '#shared/cel/run/frame.ts'
 import type { Library } from '#shared/cel/run/implementation.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
-import type { Outcome } from '#shared/cel/run/program.ts'
+import type { RunResult } from '#shared/cel/run/program.ts'
 import type {
   CheckedExpression,
   CompileResult,
@@ -84,7 +84,7 @@ function planOf(checked: CheckedExpression, { profile, implementations, regex }:
   return plan(checked, { profile, implementations, regex })
 }
 
-function textOf(outcome: Outcome): string {
+function textOf(outcome: RunResult): string {
   const result =
     outcome.kind === 'value' ? JSON.stringify(toTagged(outcome.value)) : outcome.message
   return `${result} at ${outcome.cost}`
@@ -127,7 +127,7 @@ function checkIssues(source: string, issues: readonly Issue[], expect: Expect): 
 }
 
 /** A run stops at the unit that is too much, and not before. */
-function checkLimits(outcome: Outcome, run: (limit: number) => Outcome, expect: Expect): void {
+function checkLimits(outcome: RunResult, run: (limit: number) => RunResult, expect: Expect): void {
   if (outcome.kind === 'error' && outcome.code === 'cost') {
     expect(outcome.cost > LIMIT, `stopped at ${outcome.cost}`)
     return

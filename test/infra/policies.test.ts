@@ -1,11 +1,12 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { POLICY_FILE, POLICY_TEXT } from '#functions/cli/demo/policy.ts'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { evaluate, matchConditions } from '#shared/policy/evaluate.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { subjectOf } from '#shared/policy/subject.ts'
+import { viewOf } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
 const FOLDER = new URL('../../infra/policies/', import.meta.url)
@@ -77,7 +78,7 @@ describe('the policies that ship', () => {
   ])('$policy with $count signatures: $is.status', async ({ policy, count, is }) => {
     const { policies } = await shipped()
     const prepared = await preparedOf(policies, policy)
-    const subject = subjectOf(podRequest(`registry.example.com/shop/api:1@${DIGEST}`))
+    const subject = viewOf(podRequest(`registry.example.com/shop/api:1@${DIGEST}`))
     expect(matchConditions(prepared, subject)).toEqual({ status: 'matched' })
     expect(evaluate(prepared, subject, () => ({ kind: 'value', value: count }))).toMatchObject(is)
   })
@@ -88,7 +89,7 @@ describe('the policies that ship', () => {
     const object = podOf(`registry.example.com/api:1@${DIGEST}`)
     const volume = `registry.example.com/model:1@${DIGEST}`
     const spec = { ...(object.spec as JsonObject), volumes: [{ image: { reference: volume } }, {}] }
-    const subject = subjectOf(podRequest('', { object: { ...object, spec } }))
+    const subject = viewOf(podRequest('', { object: { ...object, spec } }))
     const host = ({ args }: { args: readonly unknown[] }) => {
       return { kind: 'value', value: args[0] === volume ? 0 : 1 } as const
     }
@@ -104,7 +105,7 @@ describe('the policies that ship', () => {
     const update = (object: JsonObject) =>
       matchConditions(
         prepared,
-        subjectOf(podRequest('a:1', { operation: 'UPDATE', object, oldObject: podOf('a:1') })),
+        viewOf(podRequest('a:1', { operation: 'UPDATE', object, oldObject: podOf('a:1') })),
       )
     expect(update(podOf('a:1', { labels: { a: 'b' } }))).toEqual({
       status: 'unmatched',

@@ -7,14 +7,14 @@ import type { BundleName, BundleReport } from './functions.ts'
 const KB = 1000
 
 /** Bytes of minified code; milliseconds of import in a fresh process. */
-export interface Budget {
+export interface BundleBudget {
   eagerBytes?: number
   totalBytes?: number
   loadMs?: number
 }
 
 /** Most that a bundle may weigh and take. A cold start pays for what is loaded, not for what lies beside it; a Worker is uploaded whole. */
-export const BUDGETS: Readonly<Record<BundleName, Budget>> = {
+export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   'lambda/validate': { eagerBytes: 150 * KB, loadMs: 30 },
   'lambda/mutate': { eagerBytes: 400 * KB, loadMs: 80 },
   'lambda/image-review': { eagerBytes: 400 * KB, loadMs: 80 },

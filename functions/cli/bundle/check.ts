@@ -31,7 +31,7 @@ export interface BundleSummary {
 }
 
 /** What functions of a config would do with a file. */
-export type BundleVerdict =
+export type PolicyBundleVerdict =
   | {
       verdict: 'accepted'
       summary: BundleSummary
@@ -77,7 +77,7 @@ export async function examineBundle(
   file: string,
   content: Uint8Array,
   { config, platform, now }: { config: Config; platform: Platform; now: number },
-): Promise<BundleVerdict> {
+): Promise<PolicyBundleVerdict> {
   const { policyBundle } = config
   if (policyBundle === undefined) throw new TypeError('the config has no policyBundle')
   let summary: BundleSummary | undefined

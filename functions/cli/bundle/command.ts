@@ -13,7 +13,7 @@ import { readDeployment } from '../common/deployment.ts'
 import type { Cli, ExitCode, Format, Io } from '../common/io.ts'
 import { faultList, formatOption, print } from '../common/output.ts'
 import { ROLLOUT_ORDER } from '../common/rollout-order.ts'
-import { type BundleVerdict, examineBundle, readBundleFile } from './check.ts'
+import { examineBundle, type PolicyBundleVerdict, readBundleFile } from './check.ts'
 import { signerOf } from './sign.ts'
 import { bundleText } from './text.ts'
 import { type BundleTimes, payloadOf, signedBundle } from './write.ts'
@@ -87,7 +87,7 @@ async function check(
 async function verdictOn(
   file: string,
   context: Parameters<typeof examineBundle>[2],
-): Promise<BundleVerdict> {
+): Promise<PolicyBundleVerdict> {
   try {
     return await examineBundle(file, await readBundleFile(file), context)
   } catch (thrown) {
@@ -135,7 +135,7 @@ function platformOf(io: Io): Platform {
   return { env: io.env, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
 }
 
-function report(io: Io, format: Format, verdict: BundleVerdict): void {
+function report(io: Io, format: Format, verdict: PolicyBundleVerdict): void {
   const { summary, ...rest } = verdict
   const data = summary && { ...summary, file: path.relative('', summary.file) || summary.file }
   print(io, format, { ...rest, ...data }, () =>

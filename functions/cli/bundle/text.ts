@@ -1,8 +1,8 @@
 import type { Io } from '../common/io.ts'
-import type { BundleSummary, BundleVerdict } from './check.ts'
+import type { BundleSummary, PolicyBundleVerdict } from './check.ts'
 
 /** The verdict as people read it. */
-export function bundleText(io: Io, result: BundleVerdict): string {
+export function bundleText(io: Io, result: PolicyBundleVerdict): string {
   const { bold, green, red } = io.colors
   const { verdict, summary } = result
   const lines = summary === undefined ? [] : linesOf(summary)

@@ -1,8 +1,8 @@
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { CelError, type CelResult } from '#shared/cel/values.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { extractImages } from '#shared/image/extract.ts'
-import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import type { Input } from './request.ts'
 
 /** The CEL variable `images`: the images of the object's Pod template, of the old object's where there is no object. */

@@ -8,7 +8,7 @@ import { loadRegex } from '#shared/cel/regex/load.ts'
 import { releasePlan } from '#shared/cel/release/plan.ts'
 import type { Activation } from '#shared/cel/run/frame.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
-import type { Outcome, Program } from '#shared/cel/run/program.ts'
+import type { Program, RunResult } from '#shared/cel/run/program.ts'
 import { type NamedProgram, Variables } from '#shared/cel/run/variables.ts'
 import type {
   CompileResult,
@@ -64,7 +64,7 @@ interface FaultyVariable {
   issues: readonly Issue[]
 }
 
-export interface SessionOptions {
+export interface CelSessionOptions {
   /** The Kubernetes minor version to imitate; when absent, CEL as policies have it. */
   minor?: number
   /** Epoch milliseconds. */
@@ -94,7 +94,7 @@ export class CelSession {
   readonly #scopes = new Cache<PolicyScope>(CEL_KEPT_PROGRAMS)
   readonly #specEnvironments = new Cache<Environment>(CEL_KEPT_PROGRAMS)
 
-  private constructor(regex: RegexEngine, { now, minor }: SessionOptions) {
+  private constructor(regex: RegexEngine, { now, minor }: CelSessionOptions) {
     this.#regex = regex
     this.#host = localHost(now)
     this.#minor = minor
@@ -105,7 +105,7 @@ export class CelSession {
   }
 
   /** Loads the regex engine, which everything may need. */
-  static async open(options: SessionOptions): Promise<CelSession> {
+  static async open(options: CelSessionOptions): Promise<CelSession> {
     return new CelSession(await loadRegex(), options)
   }
 
@@ -231,11 +231,11 @@ function activationOf(profile: PolicyRequest['profile'], input: Input | undefine
   return { ...context, ...Object.fromEntries(named), ...images }
 }
 
-function answerOf(type: TypeName, outcome: Outcome, varCost: { varCost?: number }): CelAnswer {
+function answerOf(type: TypeName, outcome: RunResult, varCost: { varCost?: number }): CelAnswer {
   return { record: recordOf(type, outcome, varCost), issues: [], variables: [] }
 }
 
-function recordOf(type: TypeName, outcome: Outcome, varCost: { varCost?: number }): CelRecord {
+function recordOf(type: TypeName, outcome: RunResult, varCost: { varCost?: number }): CelRecord {
   const { cost } = outcome
   if (outcome.kind === 'error') {
     return { phase: 'eval', type, cost, ...varCost, error: outcome.message }

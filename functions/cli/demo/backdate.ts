@@ -1,5 +1,5 @@
 import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { annotationOf, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { sealContext } from '#shared/outcome/context.ts'
 import { openSeal, sealOutcomes } from '#shared/outcome/seal.ts'

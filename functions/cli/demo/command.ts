@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { AdmissionError } from '#shared/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '../common/io.ts'
 import { formatOption, print } from '../common/output.ts'
-import { admissionData, type Layout, scenarioText } from './report.ts'
+import { admissionData, scenarioText, type TextOptions } from './report.ts'
 import { type Played, play, type Scenario } from './scenario.ts'
 import { SCENARIOS } from './scenarios/all.ts'
 import { openStage, type Stage } from './stage.ts'
@@ -66,7 +66,7 @@ async function playAll(
   scenarios: readonly Scenario[],
   options: Pick<DemoOptions, 'output' | 'verbose'>,
 ): Promise<Played[]> {
-  const layout: Layout = { columns: io.columns, verbose: options.verbose === true }
+  const layout: TextOptions = { columns: io.columns, verbose: options.verbose === true }
   const played: Played[] = []
   if (options.output === 'text')
     io.out(`${stage.description.map((line) => io.colors.dim(line)).join('\n')}\n\n`)

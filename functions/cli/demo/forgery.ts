@@ -1,7 +1,7 @@
 import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
 import { fromBase64Url, fromUtf8, utf8 } from '#shared/bytes.ts'
+import type { JsonObject } from '#shared/json.ts'
 import {
   annotationOf,
   OUTCOMES_ANNOTATION as OUTCOMES,

@@ -19,7 +19,7 @@ export interface DemoImage {
 }
 
 /** Who signed an image, and where the signature is. */
-export type Signature =
+export type DemoSignature =
   | 'release'
   | 'release-bundle'
   | 'other-key'
@@ -38,7 +38,11 @@ export function createImages(registry: LocalRegistry, release: Signer, sigstore:
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const other = localSigner(privateKey)
 
-  async function sign(target: PushTarget, descriptor: Descriptor, by: Signature): Promise<void> {
+  async function sign(
+    target: PushTarget,
+    descriptor: Descriptor,
+    by: DemoSignature,
+  ): Promise<void> {
     const image = { descriptor, reference: `${registry.host}/${target.repository}` }
     switch (by) {
       case 'release':
@@ -68,7 +72,7 @@ export function createImages(registry: LocalRegistry, release: Signer, sigstore:
 
   return {
     /** A new image under `shop/<name>`. */
-    async push(name: string, by: Signature): Promise<DemoImage> {
+    async push(name: string, by: DemoSignature): Promise<DemoImage> {
       const repository = `shop/${name}`
       const target = { url: registry.url, repository }
       const descriptor = await pushImage(target, { text: `hello from ${name}\n`, tag: TAG })

@@ -1,4 +1,4 @@
-import type { ImageReviewCall } from '#functions/local/apiserver/image-review.ts'
+import type { ReviewPluginCall } from '#functions/local/apiserver/image-review.ts'
 import type { Admission, WebhookCall } from '#functions/local/apiserver/server.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
@@ -7,7 +7,7 @@ import { imagesOf } from './pod.ts'
 import type { Act, Played } from './scenario.ts'
 
 /** How wide the text may be, and whether whole bodies are shown. */
-export interface Layout {
+export interface TextOptions {
   columns: number
   verbose: boolean
 }
@@ -19,14 +19,14 @@ const LABEL_CHARS = 10
 const MIN_COLUMNS = 60
 
 /** One played scenario as text: what was sent, each call with its patch, the verdict, the message and the time. */
-export function scenarioText(io: Io, played: Played, layout: Layout): string {
+export function scenarioText(io: Io, played: Played, layout: TextOptions): string {
   const { bold, dim, green, red } = io.colors
   const mark = played.ok ? green('✓') : red('✗')
   const heading = `${mark} ${bold(played.name)}  ${played.title}  ${dim(time(played.ms))}`
   return [heading, ...played.acts.flatMap((act) => actLines(io, act, layout)), '', ''].join('\n')
 }
 
-function actLines(io: Io, { sent, admission, checks }: Act, layout: Layout): string[] {
+function actLines(io: Io, { sent, admission, checks }: Act, layout: TextOptions): string[] {
   const { dim, green, red, yellow } = io.colors
   const verdict = admission.allowed
     ? labelled('admitted', imagesOf(admission.object).join(', '), layout, green)
@@ -43,7 +43,12 @@ function actLines(io: Io, { sent, admission, checks }: Act, layout: Layout): str
   ]
 }
 
-function callLines(io: Io, call: WebhookCall, seal: string | undefined, layout: Layout): string[] {
+function callLines(
+  io: Io,
+  call: WebhookCall,
+  seal: string | undefined,
+  layout: TextOptions,
+): string[] {
   const requests = Object.entries(call.used).map(([name, count]) => `${name} ${count}`)
   const opened = call.phase === 'validate' && seal !== undefined ? [`seal ${seal}`] : []
   const summary = [time(call.ms), `requests: ${requests.join(', ')}`, ...opened].join(' · ')
@@ -57,7 +62,7 @@ function callLines(io: Io, call: WebhookCall, seal: string | undefined, layout: 
   ]
 }
 
-function reviewLines(io: Io, call: ImageReviewCall, layout: Layout): string[] {
+function reviewLines(io: Io, call: ReviewPluginCall, layout: TextOptions): string[] {
   const requests = Object.entries(call.used).map(([name, count]) => `${name} ${count}`)
   const { spec, status } = call
   const details = layout.verbose ? JSON.stringify({ spec, status }, null, 2).split('\n') : []
@@ -92,7 +97,7 @@ function shortened(text: string): string {
 function labelled(
   label: string,
   text: string,
-  layout: Layout,
+  layout: TextOptions,
   paint: Paint = (line) => line,
 ): string[] {
   return wrap(layout.verbose ? text : shortened(text), textWidth(layout)).map(
@@ -100,7 +105,7 @@ function labelled(
   )
 }
 
-function textWidth(layout: Layout): number {
+function textWidth(layout: TextOptions): number {
   return Math.max(layout.columns, MIN_COLUMNS) - INDENT.length - LABEL_CHARS
 }
 

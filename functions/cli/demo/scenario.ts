@@ -1,4 +1,4 @@
-import type { Admission, Phase, WebhookCall } from '#functions/local/apiserver/server.ts'
+import type { Admission, ChainStage, WebhookCall } from '#functions/local/apiserver/server.ts'
 import { type DemoImage, pinnedReference } from './images.ts'
 import { imagesOf } from './pod.ts'
 import { type Stage, type Staged, VALIDATING } from './stage.ts'
@@ -16,11 +16,11 @@ export interface Act {
   /** What was sent, for people. */
   sent: string
   admission: Staged
-  checks: readonly Check[]
+  checks: readonly Assertion[]
 }
 
 /** Something that has to be true of an admission, and whether it is. */
-export interface Check {
+export interface Assertion {
   what: string
   holds: boolean
 }
@@ -45,18 +45,18 @@ export async function play(scenario: Scenario, stage: Stage): Promise<Played> {
 }
 
 /** The submission was let in. */
-export function admitted(admission: Admission): Check {
+export function admitted(admission: Admission): Assertion {
   return { what: 'admitted', holds: admission.allowed }
 }
 
 /** The stored object names the image by exactly this digest, behind the reference the user wrote. */
-export function pinned(admission: Admission, image: DemoImage): Check {
+export function pinned(admission: Admission, image: DemoImage): Assertion {
   const [stored] = imagesOf(admission.object)
   return { what: 'pinned to the digest', holds: stored === pinnedReference(image) }
 }
 
 /** The validating webhook refused the submission, with this message or one that matches. */
-export function denied(admission: Admission, message: string | RegExp): Check {
+export function denied(admission: Admission, message: string | RegExp): Assertion {
   const prefix = `admission webhook "${VALIDATING}" denied the request: `
   const said = admission.message.slice(prefix.length)
   const right = typeof message === 'string' ? said === message : message.test(said)
@@ -71,7 +71,7 @@ export function denied(admission: Admission, message: string | RegExp): Check {
 export function deniedByReview(
   { allowed, message, imageReviews }: Admission,
   reason: string,
-): Check {
+): Assertion {
   const said = message.replace(/^pods ".*?" is forbidden: /, '')
   const wanted = `image policy webhook backend denied one or more images: ${reason}`
   const holds = !allowed && imageReviews.length === 1 && said === wanted
@@ -79,7 +79,7 @@ export function deniedByReview(
 }
 
 /** The API server asked about all images of the Pod, and got an answer. */
-export function reviewedImages({ imageReviews: [review] }: Admission, count: number): Check {
+export function reviewedImages({ imageReviews: [review] }: Admission, count: number): Assertion {
   const asked = review?.spec.containers
   const holds = review?.status !== undefined && Array.isArray(asked) && asked.length === count
   return { what: `asked about ${count} images`, holds }
@@ -96,37 +96,37 @@ export function unsignedByWorkflow(image: DemoImage): string {
 }
 
 /** The call of this phase made no request to the registry and none to KMS. */
-export function offline(admission: Admission, phase: Phase): Check {
+export function offline(admission: Admission, phase: ChainStage): Assertion {
   const { used } = callOf(admission, phase) ?? { used: { missing: 1 } }
   const holds = Object.values(used).every((count) => count === 0)
   return { what: `${phase}: 0 registry and 0 KMS requests`, holds }
 }
 
 /** Validate opened the seal and made no request to the registry. */
-export function sealCounts(admission: Staged): Check {
+export function sealCounts(admission: Staged): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry
   return { what: 'the seal counts', holds: admission.seal === 'open' && requests === 0 }
 }
 
 /** Validate refused the seal and asked the registry itself. */
-export function sealRefused(admission: Staged): Check {
+export function sealRefused(admission: Staged): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry ?? 0
   const refused = admission.seal?.startsWith('refused: ') ?? false
   return { what: 'the seal is refused, the image verified live', holds: refused && requests > 0 }
 }
 
 /** Validate asked the registry itself: the seal, if it opened, says nothing about this image. */
-export function verifiedLive(admission: Admission): Check {
+export function verifiedLive(admission: Admission): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry ?? 0
   return { what: 'the image is verified live', holds: requests > 0 }
 }
 
 /** Every call was answered within so many milliseconds. */
-export function within(admission: Admission, ms: number): Check {
+export function within(admission: Admission, ms: number): Assertion {
   return { what: `answered within ${ms} ms`, holds: admission.calls.every((call) => call.ms < ms) }
 }
 
 /** The first call of a phase. */
-export function callOf(admission: Admission, phase: Phase): WebhookCall | undefined {
+export function callOf(admission: Admission, phase: ChainStage): WebhookCall | undefined {
   return admission.calls.find((call) => call.phase === phase)
 }

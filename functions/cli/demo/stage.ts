@@ -3,7 +3,7 @@ import {
   createApiServer,
   type OtherWebhook,
 } from '#functions/local/apiserver/server.ts'
-import type { Webhook } from '#functions/local/apiserver/webhook.ts'
+import type { CalledWebhook } from '#functions/local/apiserver/webhook.ts'
 import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
 import { kmsSigner } from '#functions/local/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
@@ -11,8 +11,7 @@ import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { kmsFrom } from '#functions/platform/ports.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
-import type { JsonValue } from '#shared/json.ts'
+import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { kmsKeyRing } from '#shared/outcome/keyring.ts'
 import { newToken } from '../common/token.ts'
 import { backdated } from './backdate.ts'
@@ -24,11 +23,11 @@ import {
   SEAL_KEY,
 } from './deployment.ts'
 import { buildFunctions, type RunningFunctions } from './functions.ts'
-import { createImages, type DemoImage, type Signature } from './images.ts'
+import { createImages, type DemoImage, type DemoSignature } from './images.ts'
 import { POLICY_FILE } from './policy.ts'
 
 /** How a submission reaches the functions. */
-export interface Route {
+export interface SubmissionRoute {
   cluster?: ClusterName
   policy?: PolicyName
   /** False: the mutating webhook is not registered. */
@@ -53,12 +52,12 @@ export interface Stage {
   readonly kms: KmsEmulator
   /** An admitted Pod as it would be had it been admitted so many milliseconds earlier. */
   backdated(object: JsonObject, ms: number): Promise<JsonObject>
-  image(name: string, by: Signature): Promise<DemoImage>
+  image(name: string, by: DemoSignature): Promise<DemoImage>
   /** Attaches what the release workflow attests about an image. */
   attest(image: DemoImage, predicateType: string, predicate: JsonValue): Promise<void>
   withdraw(image: DemoImage): void
   /** Submits an object to the API server as CREATE. */
-  create(object: JsonObject, route?: Route): Promise<Staged>
+  create(object: JsonObject, route?: SubmissionRoute): Promise<Staged>
   close(): Promise<void>
 }
 
@@ -117,7 +116,7 @@ async function openOn(
   const warm = await built.start()
   const meter = () => ({ registry: registry.requests.length, KMS: total(kms.calls) })
 
-  async function create(object: JsonObject, route: Route = {}): Promise<Staged> {
+  async function create(object: JsonObject, route: SubmissionRoute = {}): Promise<Staged> {
     const functions = route.cold ? await built.start(route) : warm
     const webhooks = webhooksOf(functions, tokens[route.cluster ?? 'prod-eu'], route)
     const server = createApiServer({ ca: certificates.ca, ...webhooks, now: Date.now, meter })
@@ -149,18 +148,18 @@ async function openOn(
 }
 
 /** What a cluster would register for one policy: both webhooks, or one and ImagePolicyWebhook. */
-function webhooksOf(functions: RunningFunctions, token: string, route: Route) {
+function webhooksOf(functions: RunningFunctions, token: string, route: SubmissionRoute) {
   const { cluster = 'prod-eu', policy = 'signed-images', timeoutSeconds = 10 } = route
   const at = (verb: 'mutate' | 'validate') =>
     `${functions[verb]}/v1/${cluster}/${token}/ivpol/${verb}/${policy}`
   const common = { failurePolicy: 'Fail', timeoutSeconds } as const
-  const mutating: Webhook = {
+  const mutating: CalledWebhook = {
     ...common,
     name: MUTATING,
     url: at('mutate'),
     reinvocationPolicy: route.reinvocation ?? 'Never',
   }
-  const validating: Webhook = { ...common, name: VALIDATING, url: at('validate') }
+  const validating: CalledWebhook = { ...common, name: VALIDATING, url: at('validate') }
   const imagePolicy = { url: `${functions.imageReview}/v1/${cluster}/${token}/image-review` }
   return {
     ...(route.imageReview ? { imagePolicy } : { validating }),

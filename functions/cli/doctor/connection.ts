@@ -4,7 +4,7 @@ import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits.ts'
 import { urlFaults } from '#shared/webhook/client-config.ts'
 import { type Door, routeUrl } from './doors.ts'
-import { type Check, fail, ok, type Patient, warn } from './types.ts'
+import { type Diagnosis, fail, ok, type Patient, warn } from './types.ts'
 
 const DAY_MS = 86_400_000
 /** Certificates that renew themselves do so earlier than this. */
@@ -12,7 +12,7 @@ const ENDS_SOON_DAYS = 14
 const CONNECT_TIMEOUT_MS = 10_000
 
 /** Whether an API server takes the URLs at all. */
-export function checkUrl(patient: Patient, door: Door): Check {
+export function checkUrl(patient: Patient, door: Door): Diagnosis {
   const urls = door.routes.map((route) => routeUrl(patient, door, route))
   const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['no URL that can be called']
   const faults = [...new Set([...urls.flatMap(urlFaults), ...unusable])]
@@ -31,7 +31,7 @@ export function checkUrl(patient: Patient, door: Door): Check {
 }
 
 /** Whether the host has an address, and one that others can reach. */
-export async function checkDns({ url }: Door): Promise<Check> {
+export async function checkDns({ url }: Door): Promise<Diagnosis> {
   const host = hostOf(url)
   try {
     const addresses = (await lookup(host, { all: true })).map(({ address }) => address)
@@ -54,7 +54,7 @@ export async function checkDns({ url }: Door): Promise<Check> {
 }
 
 /** What the handshake of an API server would see: HTTP/1.1 alone, the host by name, public authorities or the caBundle. */
-export async function checkTls(patient: Patient, { url }: Door): Promise<Check[]> {
+export async function checkTls(patient: Patient, { url }: Door): Promise<Diagnosis[]> {
   const socket = await handshake(patient, url)
   if (socket instanceof Error) return [refusedHandshake(socket)]
   try {
@@ -101,7 +101,7 @@ function handshake({ ca, client, signal }: Patient, url: string): Promise<TLSSoc
   })
 }
 
-function refusedHandshake(error: Error & { code?: string }): Check {
+function refusedHandshake(error: Error & { code?: string }): Diagnosis {
   const what = error.code ?? error.message
   const fixes: Record<string, string> = {
     ECONNREFUSED: 'nothing listens there: deploy the functions, or correct the port of endpoint',
@@ -115,7 +115,7 @@ function refusedHandshake(error: Error & { code?: string }): Check {
   return fail('tls', `no connection (${what})`, fix)
 }
 
-function trusted(certificate: PeerCertificate, protocol: string, now: number): Check {
+function trusted(certificate: PeerCertificate, protocol: string, now: number): Diagnosis {
   const until = Date.parse(certificate.valid_to)
   const days = Math.floor((until - now) / DAY_MS)
   const found = `${protocol}, trusted, ends ${new Date(until).toISOString()} (${days} days)`
@@ -128,7 +128,7 @@ function distrusted(
   reason: unknown,
   certificate: PeerCertificate,
   { url, ca }: { url: string; ca: string | undefined },
-): Check {
+): Diagnosis {
   const code = reason instanceof Error ? (reason as { code?: string }).code : String(reason)
   switch (code) {
     case 'CERT_HAS_EXPIRED':

@@ -1,5 +1,5 @@
 import type { EndpointName } from '#functions/deployment/endpoints.ts'
-import type { Named, Patient } from './types.ts'
+import type { NamedPolicies, Patient } from './types.ts'
 
 /** One place of the endpoint, and which functions are called there. */
 export interface Door {
@@ -33,7 +33,7 @@ export function routeUrl(
   { cluster, token }: Pick<Patient, 'cluster' | 'token'>,
   { url }: Pick<Door, 'url'>,
   route: Route,
-  { scope, names }: Named = { scope: 'ivpol', names: [] },
+  { scope, names }: NamedPolicies = { scope: 'ivpol', names: [] },
 ): string {
   const webhook = [scope, route, ...names.map(encodeURIComponent)].join('/')
   return `${url}/v1/${cluster.name}/${token}/${route === 'image-review' ? route : webhook}`

@@ -1,5 +1,5 @@
 import type { Door } from './doors.ts'
-import { type Check, type Patient, skip } from './types.ts'
+import { type Diagnosis, type Patient, skip } from './types.ts'
 
 /** What managed control planes let out (specs/serverless.md 1). */
 const MANAGED = [
@@ -9,7 +9,7 @@ const MANAGED = [
 ]
 
 /** What nobody sees from here: whether the control plane may call at all. */
-export function checkEgress({ cluster }: Patient, doors: readonly Door[]): Check {
+export function checkEgress({ cluster }: Patient, doors: readonly Door[]): Diagnosis {
   const hosts = [...new Set(doors.map(({ url }) => new URL(url).host))].join(' and ')
   const from = cluster.cidrs === undefined ? '' : ', and from an address that cidrs lists'
   const found = `not seen from here: whether the control plane may call ${hosts}${from}`

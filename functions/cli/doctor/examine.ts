@@ -7,7 +7,7 @@ import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames } from './names.ts'
 import { doctorPod, dryRunReview, imageReviewBody } from './pods.ts'
 import { checkBodyLimit, checkLatency, checkMutate, checkValidate, type Visit } from './reviews.ts'
-import { type Check, fail, ok, type Patient, skip, warn } from './types.ts'
+import { type Diagnosis, fail, ok, type Patient, skip, warn } from './types.ts'
 
 /** From then on seals and log times go wrong, milliseconds. `Date` counts in seconds, so that less is nothing. */
 const SKEW_WARN_MS = 5000
@@ -29,9 +29,9 @@ interface Looked {
  * Everything a cluster will meet, one after the other. What cannot be looked at because of something before it is left out, with the reason:
  * whoever has no certificate that counts is not shown the token.
  */
-export async function examine(patient: Patient, image: string): Promise<Check[]> {
+export async function examine(patient: Patient, image: string): Promise<Diagnosis[]> {
   const doors = doorsOf(patient)
-  const checks: Check[] = []
+  const checks: Diagnosis[] = []
   const looked: Looked[] = []
   for (const door of doors) {
     const suffix = doors.length === 1 ? '' : ` ${door.routes.join('+')}`
@@ -66,7 +66,7 @@ const OF_ROUTES: Readonly<Record<Route, readonly string[]>> = {
   'image-review': ['image-review', 'policies of image-review'],
 }
 
-async function lookAt(patient: Patient, door: Door): Promise<Check[]> {
+async function lookAt(patient: Patient, door: Door): Promise<Diagnosis[]> {
   const url = checkUrl(patient, door)
   if (url.status === 'fail') return [url]
   const dns = await checkDns(door)
@@ -77,7 +77,7 @@ async function lookAt(patient: Patient, door: Door): Promise<Check[]> {
 async function enter(
   caller: Caller,
   patient: Patient,
-  { looked, checks }: { looked: readonly Looked[]; checks: Check[] },
+  { looked, checks }: { looked: readonly Looked[]; checks: Diagnosis[] },
 ): Promise<void> {
   for (const each of looked) {
     if (each.closedBy !== undefined) continue
@@ -92,7 +92,7 @@ async function enter(
 async function ask(
   visit: Visit,
   image: string,
-  { looked, checks }: { looked: readonly Looked[]; checks: Check[] },
+  { looked, checks }: { looked: readonly Looked[]; checks: Diagnosis[] },
 ): Promise<void> {
   const closing = (route: Route) => {
     const behind = looked.find(({ door }) => door.routes.includes(route))
@@ -123,17 +123,17 @@ async function ask(
   checks.push(...(closing('image-review') || (await checkImageReview(visit, image))))
 }
 
-function named(checks: readonly Check[], suffix: string): Check[] {
+function named(checks: readonly Diagnosis[], suffix: string): Diagnosis[] {
   return checks.map((each) => ({ ...each, check: `${each.check}${suffix}` }))
 }
 
 /** Checks that are not made, because of one that closed the door. */
-function skipped(closedBy: string, suffix: string, names: readonly string[]): Check[] {
+function skipped(closedBy: string, suffix: string, names: readonly string[]): Diagnosis[] {
   const why = closedBy === 'tls' ? ': the token is shown to nobody unknown' : ''
   return names.map((check) => skip(check, `not looked at, because of ${closedBy}${suffix}${why}`))
 }
 
-async function checkHealth(caller: Caller, { url }: Door): Promise<Check[]> {
+async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> {
   const answers = await Promise.all(
     ['/livez', '/readyz'].map(async (path) => ({ path, ...(await caller.get(`${url}${path}`)) })),
   )
@@ -147,7 +147,7 @@ async function checkHealth(caller: Caller, { url }: Door): Promise<Check[]> {
 }
 
 /** A token that nobody has must get nothing, and the right one an answer. */
-async function checkAuth(caller: Caller, patient: Patient, door: Door): Promise<Check> {
+async function checkAuth(caller: Caller, patient: Patient, door: Door): Promise<Diagnosis> {
   const { cluster, bearer, client } = patient
   const route = (['validate', 'mutate'] as const).find((each) => door.routes.includes(each))
   const body =
@@ -180,7 +180,7 @@ async function checkAuth(caller: Caller, patient: Patient, door: Door): Promise<
   return fail('auth', 'the token gets 404, as whoever has none', causes.join('; or '))
 }
 
-function checkClock(answers: readonly Answered[], now: number): Check {
+function checkClock(answers: readonly Answered[], now: number): Diagnosis {
   const dates = answers.flatMap(({ date }) => date ?? [])
   const last = dates.at(-1)
   if (last === undefined) return skip('clock', 'no answer has a Date header')
@@ -195,7 +195,7 @@ function checkClock(answers: readonly Answered[], now: number): Check {
   return off > SKEW_WARN_MS ? warn('clock', found, fix) : ok('clock', found)
 }
 
-function broken(thrown: unknown): Check {
+function broken(thrown: unknown): Diagnosis {
   const { code, name, message } = thrown as { code?: string; name?: string; message?: string }
   const what = name === 'TimeoutError' ? 'no answer within 35 s' : (code ?? message ?? 'unknown')
   return fail(

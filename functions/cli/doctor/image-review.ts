@@ -1,12 +1,11 @@
 import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
 import { toAdmissionError } from '#shared/errors.ts'
-import { getOwn, isJsonObject, parseJson } from '#shared/json.ts'
+import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
 import { newToken } from '../common/token.ts'
 import { doorFor, routeUrl } from './doors.ts'
 import { imageReviewBody } from './pods.ts'
 import { policySetCheck, quoted, type Visit } from './reviews.ts'
-import { type Check, fail, ok } from './types.ts'
+import { type Diagnosis, fail, ok } from './types.ts'
 
 const CHECK = 'image-review'
 /** As an API server asks: its client names how long one request may take. */
@@ -16,7 +15,7 @@ const AS_CLIENT = '?timeout=30s'
  * Whether ImageReviews are answered: to nobody with another token, and to this cluster in a way that ImagePolicyWebhook takes
  * (specs/kubernetes-admission.md 9.2). Rejects where no connection can be had.
  */
-export async function checkImageReview(visit: Visit, image: string): Promise<Check[]> {
+export async function checkImageReview(visit: Visit, image: string): Promise<Diagnosis[]> {
   const { caller, patient, doors } = visit
   const door = doorFor(doors, CHECK)
   const body = imageReviewBody(image)
@@ -61,7 +60,7 @@ function readAnswer(text: string): JsonObject | string {
   }
 }
 
-function verdictCheck(status: JsonObject): Check {
+function verdictCheck(status: JsonObject): Diagnosis {
   if (getOwn(status, 'allowed') === true) return ok(CHECK, 'allowed')
   const reason = getOwn(status, 'reason')
   return ok(CHECK, `denied: ${quoted(typeof reason === 'string' ? reason : 'no reason given')}`)

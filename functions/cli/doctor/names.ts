@@ -1,7 +1,15 @@
 import { AUDIT_NOT_LOADED } from '#functions/door/review.ts'
 import { doctorPod } from './pods.ts'
 import { quoted, review, type Visit } from './reviews.ts'
-import { type AppliedWebhook, type Check, fail, type Named, ok, skip, warn } from './types.ts'
+import {
+  type AppliedWebhook,
+  type Diagnosis,
+  fail,
+  type NamedPolicies,
+  ok,
+  skip,
+  warn,
+} from './types.ts'
 
 const SCOPES = ['ivpol', 'nivpol'] as const
 /** Names in one URL: with 253 characters each it is still one that gateways take. */
@@ -9,7 +17,7 @@ const NAMES_AT_ONCE = 16
 const UNTOLD = 'the validate function did not say which policies it has'
 
 /** Whether the webhooks of these files can be applied while other policies are deployed. */
-export async function checkNames(visit: Visit): Promise<Check> {
+export async function checkNames(visit: Visit): Promise<Diagnosis> {
   const check = 'names'
   const lacking = await notDeployed(visit, inFiles(visit))
   if (lacking === undefined) return skip(check, UNTOLD)
@@ -27,7 +35,7 @@ export async function checkNames(visit: Visit): Promise<Check> {
 export async function checkApplied(
   visit: Visit,
   applied: readonly AppliedWebhook[],
-): Promise<Check> {
+): Promise<Diagnosis> {
   const check = 'applied'
   const validating = applied.filter(({ isValidating }) => isValidating)
   const lacking = await notDeployed(visit, validating)
@@ -58,18 +66,21 @@ export async function checkApplied(
   )
 }
 
-function inFiles({ patient }: Visit): Named[] {
+function inFiles({ patient }: Visit): NamedPolicies[] {
   return SCOPES.map((scope) => ({ scope, names: [...patient.names[scope]] }))
 }
 
 /** A URL without names asks about all policies of its scope. */
-function notAsked({ scope, names }: Named, webhooks: readonly Named[]): string[] {
+function notAsked({ scope, names }: NamedPolicies, webhooks: readonly NamedPolicies[]): string[] {
   const asked = webhooks.filter((each) => each.scope === scope).map((each) => each.names)
   return names.filter((name) => !asked.some((each) => each.length === 0 || each.includes(name)))
 }
 
 /** The names that the validate function does not have, or undefined where it does not tell. It lists none, so groups that it objects to are halved. */
-async function notDeployed(visit: Visit, groups: readonly Named[]): Promise<string[] | undefined> {
+async function notDeployed(
+  visit: Visit,
+  groups: readonly NamedPolicies[],
+): Promise<string[] | undefined> {
   const lacking: string[] = []
   const open = groups.filter(({ names }) => names.length > 0)
   for (const { scope, names } of open) {
@@ -83,7 +94,7 @@ async function notDeployed(visit: Visit, groups: readonly Named[]): Promise<stri
   return lacking
 }
 
-async function hasAll(visit: Visit, named: Named): Promise<boolean | undefined> {
+async function hasAll(visit: Visit, named: NamedPolicies): Promise<boolean | undefined> {
   // Without an image, so that no registry is asked.
   const pod = { ...doctorPod(''), spec: { containers: [] } }
   const reviewed = await review(visit, 'validate', pod, named)

@@ -2,15 +2,14 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import { type Phase, type VerifiedResponse, verifyResponse } from '#shared/admission/response.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
 import { toAdmissionError } from '#shared/errors.ts'
-import { parseJson } from '#shared/json.ts'
+import { type JsonObject, parseJson } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits.ts'
 import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Answered, Caller } from './caller.ts'
 import { type Door, doorFor, routeUrl } from './doors.ts'
 import { doctorPod, dryRunReview } from './pods.ts'
-import { type Check, fail, type Named, ok, type Patient, skip, warn } from './types.ts'
+import { type Diagnosis, fail, type NamedPolicies, ok, type Patient, skip, warn } from './types.ts'
 
 /** Body of the largest object that an API server stores, which is what it may ask about. Characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
@@ -33,7 +32,7 @@ export async function review(
   { caller, patient, doors }: Visit,
   phase: Phase,
   object: Record<string, unknown>,
-  named?: Named,
+  named?: NamedPolicies,
 ): Promise<Reviewed> {
   const { uid, body } = dryRunReview(object)
   const url = `${routeUrl(patient, doorFor(doors, phase), phase, named)}?timeout=${timeoutOf(patient.cluster, phase)}s`
@@ -56,7 +55,7 @@ export async function review(
 export async function checkMutate(
   visit: Visit,
   pod: Record<string, unknown>,
-): Promise<{ checks: Check[]; pod: Record<string, unknown> }> {
+): Promise<{ checks: Diagnosis[]; pod: Record<string, unknown> }> {
   const mutated = await review(visit, 'mutate', pod)
   // Both are JSON; what a patch makes of a Pod is a Pod.
   const final =
@@ -70,7 +69,10 @@ export async function checkMutate(
 }
 
 /** A Pod through the validate phase, as a dry run: what comes back, and which policies it rests on. */
-export async function checkValidate(visit: Visit, pod: Record<string, unknown>): Promise<Check[]> {
+export async function checkValidate(
+  visit: Visit,
+  pod: Record<string, unknown>,
+): Promise<Diagnosis[]> {
   const { patient } = visit
   const validated = await review(visit, 'validate', pod)
   const checks = [phaseCheck('validate', validated), policiesCheck('policies', validated, patient)]
@@ -78,7 +80,7 @@ export async function checkValidate(visit: Visit, pod: Record<string, unknown>):
   return mode === undefined ? checks : [...checks, mode]
 }
 
-function phaseCheck(phase: Phase, reviewed: Reviewed): Check {
+function phaseCheck(phase: Phase, reviewed: Reviewed): Diagnosis {
   if (reviewed.status === 'unusable') {
     const fix = 'an API server counts this as a failed call: look into the log of the function'
     return fail(phase, reviewed.reason, fix)
@@ -102,7 +104,7 @@ export function policySetCheck(
   check: string,
   deployed: unknown,
   { expected, cluster }: { expected: string; cluster: string },
-): Check {
+): Diagnosis {
   if (deployed === expected) return ok(check, `policy set ${deployed}, as in these files`)
   return typeof deployed !== 'string'
     ? fail(check, 'the answer names no policy set', 'deploy the functions of this version')
@@ -113,7 +115,11 @@ export function policySetCheck(
       )
 }
 
-function policiesCheck(check: string, reviewed: Reviewed, { policySet, cluster }: Patient): Check {
+function policiesCheck(
+  check: string,
+  reviewed: Reviewed,
+  { policySet, cluster }: Patient,
+): Diagnosis {
   return reviewed.status === 'unusable'
     ? skip(check, 'no answer to read it from')
     : policySetCheck(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
@@ -122,7 +128,7 @@ function policiesCheck(check: string, reviewed: Reviewed, { policySet, cluster }
       })
 }
 
-function modeCheck(reviewed: Reviewed, { cluster }: Patient): Check | undefined {
+function modeCheck(reviewed: Reviewed, { cluster }: Patient): Diagnosis | undefined {
   const isAudited =
     reviewed.status === 'answered' && reviewed.response.auditAnnotations[AUDIT_MODE] !== undefined
   if (cluster.mode !== 'audit' && !isAudited) return undefined
@@ -135,7 +141,7 @@ function modeCheck(reviewed: Reviewed, { cluster }: Patient): Check | undefined 
 }
 
 /** Whether the largest objects arrive: a door that takes less fails every call about them. */
-export async function checkBodyLimit(visit: Visit): Promise<Check> {
+export async function checkBodyLimit(visit: Visit): Promise<Diagnosis> {
   const check = 'body'
   const large = {
     ...doctorPod('registry.example.com/doctor:1'),
@@ -158,7 +164,7 @@ export async function checkBodyLimit(visit: Visit): Promise<Check> {
 export async function checkLatency(
   visit: Visit,
   image: string,
-): Promise<{ checks: Check[]; answers: Answered[] }> {
+): Promise<{ checks: Diagnosis[]; answers: Answered[] }> {
   const { patient } = visit
   const answers: Answered[] = []
   for (let call = 0; call < patient.calls; call++) {

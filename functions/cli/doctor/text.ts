@@ -1,7 +1,7 @@
 import type { Io } from '../common/io.ts'
-import type { Check, CheckStatus } from './types.ts'
+import type { Diagnosis, DiagnosisStatus } from './types.ts'
 
-const MARKS: Readonly<Record<CheckStatus, string>> = {
+const MARKS: Readonly<Record<DiagnosisStatus, string>> = {
   ok: 'ok',
   warn: 'warn',
   fail: 'FAIL',
@@ -12,7 +12,7 @@ const MARKS: Readonly<Record<CheckStatus, string>> = {
 const NAME_CHARS = 8
 
 /** One line for each check, a second one with the fix, and what it comes to. */
-export function doctorText(io: Io, cluster: string, checks: readonly Check[]): string {
+export function doctorText(io: Io, cluster: string, checks: readonly Diagnosis[]): string {
   const { green, yellow, red, dim, bold } = io.colors
   const paint = { ok: green, warn: yellow, fail: red, skip: dim }
   const wide = Math.max(NAME_CHARS, ...checks.map(({ check }) => check.length))
@@ -23,8 +23,8 @@ export function doctorText(io: Io, cluster: string, checks: readonly Check[]): s
   return `${lines.join('\n')}\n${bold(verdict(cluster, checks))}\n`
 }
 
-function verdict(cluster: string, checks: readonly Check[]): string {
-  const count = (status: CheckStatus) => checks.filter((each) => each.status === status).length
+function verdict(cluster: string, checks: readonly Diagnosis[]): string {
+  const count = (status: DiagnosisStatus) => checks.filter((each) => each.status === status).length
   const [failed, warned] = [count('fail'), count('warn')]
   if (failed > 0) return `${cluster}: ${failed} of ${checks.length} checks will hurt`
   return warned > 0

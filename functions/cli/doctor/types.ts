@@ -3,12 +3,12 @@ import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 
 /** `skip`: could not be looked at, because of something that is named in `found`. */
-export type CheckStatus = 'ok' | 'warn' | 'fail' | 'skip'
+export type DiagnosisStatus = 'ok' | 'warn' | 'fail' | 'skip'
 
 /** What was looked at, what was found, and how to mend it. No token is in any of it. */
-export interface Check {
+export interface Diagnosis {
   check: string
-  status: CheckStatus
+  status: DiagnosisStatus
   found: string
   fix?: string
 }
@@ -20,13 +20,13 @@ export interface ClientIdentity {
 }
 
 /** The policies that one URL names. */
-export interface Named {
+export interface NamedPolicies {
   scope: keyof ClusterPolicies['names']
   names: readonly string[]
 }
 
 /** A webhook that the cluster has. */
-export interface AppliedWebhook extends Named {
+export interface AppliedWebhook extends NamedPolicies {
   isValidating: boolean
 }
 
@@ -56,21 +56,21 @@ export interface Patient {
 }
 
 /** A check that is fine. */
-export function ok(check: string, found: string): Check {
+export function ok(check: string, found: string): Diagnosis {
   return { check, status: 'ok', found }
 }
 
 /** A check that will hurt, and how to mend it. */
-export function fail(check: string, found: string, fix: string): Check {
+export function fail(check: string, found: string, fix: string): Diagnosis {
   return { check, status: 'fail', found, fix }
 }
 
 /** A check that may hurt. */
-export function warn(check: string, found: string, fix: string): Check {
+export function warn(check: string, found: string, fix: string): Diagnosis {
   return { check, status: 'warn', found, fix }
 }
 
 /** A check that had to be left out, and who can tell instead. */
-export function skip(check: string, found: string, fix?: string): Check {
+export function skip(check: string, found: string, fix?: string): Diagnosis {
   return { check, status: 'skip', found, ...(fix !== undefined && { fix }) }
 }

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
-import { type Finding, type Linted, lintFiles } from './findings.ts'
+import { type Diagnostic, type Linted, lintFiles } from './diagnostics.ts'
 import { toSarif } from './sarif.ts'
 import { withStatus } from './status.ts'
 
@@ -57,7 +57,7 @@ async function lint(
   return errors === 0 ? 0 : 1
 }
 
-function asFault(finding: Finding): Finding {
+function asFault(finding: Diagnostic): Diagnostic {
   return { ...finding, severity: 'error' }
 }
 
@@ -66,7 +66,7 @@ function summaryOf({ files, policies }: Linted) {
 }
 
 /** One line for each finding, as compilers and code hosts write them, and one that sums up. */
-function lines(io: Io, findings: readonly Finding[], linted: Linted): string {
+function lines(io: Io, findings: readonly Diagnostic[], linted: Linted): string {
   const { red, yellow, green } = io.colors
   const texts = findings.map((finding) => {
     const { severity, file, line, column, path, message } = finding

@@ -1,8 +1,8 @@
 import { packageVersion } from '../common/package.ts'
-import type { Finding } from './findings.ts'
+import type { Diagnostic } from './diagnostics.ts'
 
 /** The findings as SARIF 2.1.0, which code hosts show beside the lines. */
-export function toSarif(findings: readonly Finding[]): object {
+export function toSarif(findings: readonly Diagnostic[]): object {
   const rules = [...new Set(findings.map(({ code }) => code))].sort()
   return {
     $schema: 'https://json.schemastore.org/sarif-2.1.0.json',

@@ -1,28 +1,28 @@
 import { EVENT_STATUSES, type PolicyEvent } from '#shared/report/event.ts'
 
-type Check = (value: unknown) => boolean
+type Guard = (value: unknown) => boolean
 
-const text: Check = (value) => typeof value === 'string'
-const count: Check = (value) => Number.isSafeInteger(value)
+const text: Guard = (value) => typeof value === 'string'
+const count: Guard = (value) => Number.isSafeInteger(value)
 const optional =
-  (check: Check): Check =>
+  (check: Guard): Guard =>
   (value) =>
     value === undefined || check(value)
 const oneOf =
-  (...words: readonly unknown[]): Check =>
+  (...words: readonly unknown[]): Guard =>
   (value) =>
     words.includes(value)
 const list =
-  (check: Check): Check =>
+  (check: Guard): Guard =>
   (value) =>
     Array.isArray(value) && value.every(check)
 const record =
-  (fields: Readonly<Record<string, Check>>): Check =>
+  (fields: Readonly<Record<string, Guard>>): Guard =>
   (value) =>
     isObject(value) && Object.entries(fields).every(([name, check]) => check(own(value, name)))
-const texts: Check = (value) => isObject(value) && Object.values(value).every(text)
+const texts: Guard = (value) => isObject(value) && Object.values(value).every(text)
 
-const EVENT: Check = record({
+const EVENT: Guard = record({
   event: oneOf('policy'),
   id: text,
   time: (value) => typeof value === 'string' && !Number.isNaN(Date.parse(value)),

@@ -1,7 +1,11 @@
-import type { JsonObject } from '#shared/admission/types.ts'
-import type { ClusterClient, ClusterSession, JsonRecord, Place } from '#shared/cluster/types.ts'
+import type {
+  ClusterClient,
+  ClusterSession,
+  Collection,
+  JsonRecord,
+} from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { isJsonObject, type JsonValue } from '#shared/json.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { metadataOf, pluralOf, textAt } from './requests.ts'
 
 /** A cluster that holds these objects and nothing else: what a test says there is. */
@@ -28,11 +32,11 @@ function bareNamespace(name: string): JsonRecord {
   return { apiVersion: 'v1', kind: 'Namespace', metadata }
 }
 
-const NAMESPACES: Place = { apiVersion: 'v1', resource: 'namespaces', namespace: '' }
+const NAMESPACES: Collection = { apiVersion: 'v1', resource: 'namespaces', namespace: '' }
 
 function found(
   existing: readonly JsonObject[],
-  place: Place,
+  place: Collection,
   name: string,
 ): JsonRecord | undefined {
   return existing.find(
@@ -40,7 +44,7 @@ function found(
   )
 }
 
-function isAt(object: JsonObject, { apiVersion, resource, namespace }: Place): boolean {
+function isAt(object: JsonObject, { apiVersion, resource, namespace }: Collection): boolean {
   return (
     textAt(object, 'apiVersion') === apiVersion &&
     pluralOf(textAt(object, 'kind') ?? '') === resource &&

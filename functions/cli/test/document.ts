@@ -30,7 +30,7 @@ const SIDE_FILE = 'countersign-test.yaml'
 
 /** What a result of a test can expect of a policy. */
 const EXPECTATIONS = ['pass', 'fail', 'skip', 'error', 'warn'] as const
-export type Expectation = (typeof EXPECTATIONS)[number]
+export type ExpectedStatus = (typeof EXPECTATIONS)[number]
 
 const names = listOf(words)
 

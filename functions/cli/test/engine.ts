@@ -1,13 +1,8 @@
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import { createImagePolicyEngine } from '#shared/engine/engine.ts'
+import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
-import type {
-  AppliedPolicy,
-  EngineCall,
-  EngineDecision,
-  ImagePolicyEngine,
-} from '#shared/engine/types.ts'
+import type { AppliedPolicy, Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -21,7 +16,7 @@ export type Verdicts = readonly AppliedPolicy[]
 
 /** Evaluates requests as the webhooks of both routes would. */
 export class TestEngine {
-  readonly #engine: ImagePolicyEngine
+  readonly #engine: Engine
   readonly #scopes: readonly EngineCall['scope'][]
   readonly #signal: AbortSignal
 
@@ -30,7 +25,7 @@ export class TestEngine {
     options: Omit<EngineOptions, 'policies' | 'outcomes'>,
     signal: AbortSignal,
   ) {
-    this.#engine = createImagePolicyEngine({
+    this.#engine = createEngine({
       ...options,
       policies,
       outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },

@@ -1,8 +1,8 @@
 import path from 'node:path'
 import { readPolicyFiles, readText } from '#functions/config/files.ts'
-import type { JsonObject, UserInfo } from '#shared/admission/types.ts'
+import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import {
   anything,
   listOf,

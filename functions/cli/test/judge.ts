@@ -1,5 +1,5 @@
-import type { JsonObject } from '#shared/admission/types.ts'
-import { type Expectation, type ExpectedResult, OTHER_FLAGS } from './document.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { type ExpectedResult, type ExpectedStatus, OTHER_FLAGS } from './document.ts'
 import type { Verdicts } from './engine.ts'
 import { metadataOf, pluralOf, textAt } from './requests.ts'
 
@@ -8,9 +8,9 @@ export interface Row {
   policy: string
   /** `kind/name`, or `kind/namespace/name`. */
   resource: string
-  expected: Expectation
+  expected: ExpectedStatus
   /** `excluded`: the policy is not about the resource. */
-  got: Expectation | 'excluded' | 'missing'
+  got: ExpectedStatus | 'excluded' | 'missing'
   ok: boolean
   /** What the policy said, or why there is nothing to compare. */
   message: string
@@ -80,7 +80,7 @@ export function rowsOf(result: ExpectedResult, trial: Trial): Row[] {
 function rowOf(
   key: string,
   judged: Judged,
-  expected: Expectation,
+  expected: ExpectedStatus,
   { strict, unscored }: Trial,
 ): Row {
   const about = { policy: key, resource: nameOf(judged), expected }

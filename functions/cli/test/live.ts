@@ -2,7 +2,7 @@ import type { Config } from '#functions/deployment/config.ts'
 import { createContextPorts } from '#functions/platform/cluster-access.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { createLive } from '#functions/platform/live.ts'
-import { type Environment, kmsFrom, type Platform, vaultFrom } from '#functions/platform/ports.ts'
+import { type EnvVars, kmsFrom, type Platform, vaultFrom } from '#functions/platform/ports.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/facts/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -83,7 +83,7 @@ export async function liveFor(reach: Reach): Promise<Reached> {
 }
 
 /** What the environment says of key services, as `countersign verify` reads it. */
-export function vaultOf(env: Environment): { region?: string; vault?: { address: string } } {
+export function vaultOf(env: EnvVars): { region?: string; vault?: { address: string } } {
   const region = env.AWS_REGION ?? env.AWS_DEFAULT_REGION
   const address = env.VAULT_ADDR
   return {

@@ -1,6 +1,6 @@
 import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
-import type { AdmissionRequest, JsonObject, UserInfo } from '#shared/admission/types.ts'
-import { getOwn, isJsonObject } from '#shared/json.ts'
+import type { AdmissionRequest, UserInfo } from '#shared/admission/types.ts'
+import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 
 /** What tests are created by unless they say otherwise. */
 const ADMIN: UserInfo = {

@@ -2,7 +2,11 @@ import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
 import { checkConfig, DEFAULT_CONFIG, readYaml } from '#functions/config/files.ts'
-import { changesOf, type Material, materialsOf } from '#functions/config/trust/authorities.ts'
+import {
+  changesOf,
+  materialsOf,
+  type TrustedAuthority,
+} from '#functions/config/trust/authorities.ts'
 import {
   metadataFolder,
   type RepositoryState,
@@ -214,7 +218,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
 }
 
 /** What an earlier trusted root names; nothing when it is none, so that all of the newer one is new. */
-function materialsIn(trustedRoot: Uint8Array | undefined): Material[] {
+function materialsIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
   if (trustedRoot === undefined) return []
   try {
     return materialsOf(trustedRoot)

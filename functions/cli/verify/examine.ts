@@ -1,4 +1,4 @@
-import { type Environment, kmsFrom, vaultFrom } from '#functions/platform/ports.ts'
+import { type EnvVars, kmsFrom, vaultFrom } from '#functions/platform/ports.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { apiHost } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
@@ -18,7 +18,7 @@ export interface NamedAttestor {
 }
 
 /** What one attestor said of the image, and every signature that was looked at for it. */
-export interface Finding {
+export interface AttestorReport {
   policy?: string
   attestor: string
   /** `PEM`, the reference of a key service, `keyless` or `certificates`. */
@@ -34,7 +34,7 @@ export interface Findings {
   digest?: string
   verdict: Verification['status']
   reason?: string
-  attestors: readonly Finding[]
+  attestors: readonly AttestorReport[]
 }
 
 export interface ExamineOptions {
@@ -42,7 +42,7 @@ export interface ExamineOptions {
   plainHttp: boolean
   kmsSettings: KmsSettings
   /** Where AWS credentials are looked up first, and the token of Vault. */
-  env: Environment
+  env: EnvVars
   /** One attestor that verifies is enough. */
   any: boolean
   signal: AbortSignal
@@ -117,7 +117,7 @@ function toFinding(
   attestor: Attestor,
   policy: string | undefined,
   verification: Verification,
-): Finding {
+): AttestorReport {
   const { status, candidates } = verification
   return {
     ...(policy === undefined ? {} : { policy }),
@@ -148,7 +148,7 @@ function detailOf(verification: Verification): string {
 }
 
 /** Verified when all are (or one, with `any`); otherwise rejected, unless somebody could not tell and that would have mattered. */
-function verdictOf(findings: readonly Finding[], any: boolean): Verification['status'] {
+function verdictOf(findings: readonly AttestorReport[], any: boolean): Verification['status'] {
   const statuses = findings.map(({ status }) => status)
   const decisive = any ? 'verified' : 'rejected'
   if (statuses.includes(decisive)) return decisive

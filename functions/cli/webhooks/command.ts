@@ -5,13 +5,13 @@ import { DEFAULT_BASE_NAME, UPSTREAM_BASE_NAME } from '#shared/webhook/names.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '../common/io.ts'
 import { faultList } from '../common/output.ts'
 import { filesOf, type OutputFile, yamlOf } from './files.ts'
-import type { PlanOptions } from './options.ts'
+import type { SetupOptions } from './options.ts'
 import { FLAVOURS, type Plan, planWebhooks } from './plan.ts'
 import { planText } from './text.ts'
 import { TOKEN_VARIABLE } from './token.ts'
 import { differingFiles, staleFiles, writeFiles } from './write.ts'
 
-interface WebhooksOptions extends PlanOptions {
+interface WebhooksOptions extends SetupOptions {
   output?: Format
   out?: string
   check?: true

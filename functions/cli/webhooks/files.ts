@@ -1,8 +1,8 @@
 import { unreachable } from '#shared/errors.ts'
-import { IMAGE_POLICY_KUBECONFIG, IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-review.ts'
+import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/image-review.ts'
 import { admissionConfiguration, serverKubeconfig } from '#shared/webhook/server.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
-import type { ImagePolicyPlan } from './image-review.ts'
+import type { ReviewPluginSetup } from './image-review.ts'
 import type { Plan } from './plan.ts'
 
 /** One file of an answer. */
@@ -22,7 +22,7 @@ export interface OutputFile {
 export const FILE_NAMES: readonly string[] = [
   'admission-configuration.yaml',
   'companion.yaml',
-  IMAGE_POLICY_KUBECONFIG,
+  REVIEW_PLUGIN_KUBECONFIG,
   'kubeconfig.yaml',
   'kustomization.yaml',
   'mutating-webhooks.yaml',
@@ -134,7 +134,7 @@ function serverFiles(plan: Plan, folder: string): OutputFile[] {
             comments: [
               `Belongs into ${folder} on every machine with an API server, which is started with`,
               `--admission-control-config-file=${folder}/admission-configuration.yaml; merge it with the one that is there.`,
-              ...imagePolicyComments(plan),
+              ...reviewPluginComments(plan),
             ],
             objects: [configuration],
           },
@@ -149,28 +149,28 @@ function serverFiles(plan: Plan, folder: string): OutputFile[] {
             objects: [kubeconfig],
           },
         ]),
-    ...(imagePolicy === undefined ? [] : [imagePolicyKubeconfig(plan, imagePolicy)]),
+    ...(imagePolicy === undefined ? [] : [reviewPluginKubeconfig(plan, imagePolicy)]),
   ]
 }
 
-function imagePolicyComments({ imagePolicy }: Plan): string[] {
+function reviewPluginComments({ imagePolicy }: Plan): string[] {
   if (imagePolicy === undefined) return []
   return [
-    `${IMAGE_POLICY_PLUGIN} is off until the API server is also started with it in --enable-admission-plugins.`,
+    `${REVIEW_PLUGIN} is off until the API server is also started with it in --enable-admission-plugins.`,
     ...imagePolicy.notes,
   ]
 }
 
-function imagePolicyKubeconfig(
+function reviewPluginKubeconfig(
   { cluster, token, credentials, ca }: Plan,
-  { kubeconfig }: ImagePolicyPlan,
+  { kubeconfig }: ReviewPluginSetup,
 ): OutputFile {
   return {
-    name: IMAGE_POLICY_KUBECONFIG,
+    name: REVIEW_PLUGIN_KUBECONFIG,
     isForServer: true,
     isSecret: !token.isPlaceholder,
     comments: [
-      `Where ${IMAGE_POLICY_PLUGIN} of cluster ${cluster.name} asks.`,
+      `Where ${REVIEW_PLUGIN} of cluster ${cluster.name} asks.`,
       token.isPlaceholder
         ? `Replace ${token.text} in the URL by the token of the cluster before an API server reads this.`
         : 'The URL holds the token of the cluster: nobody but the API server may read this.',

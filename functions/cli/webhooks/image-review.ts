@@ -6,18 +6,18 @@ import { reviewNeeds } from '#shared/policy/analysis/image-review-needs.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { CallerCredential } from '#shared/webhook/caller.ts'
 import {
-  IMAGE_POLICY_PLUGIN,
-  type ImagePolicy,
-  imagePolicyFaults,
-  imagePolicyKubeconfig,
-  imagePolicyOf,
+  REVIEW_PLUGIN,
+  type ReviewPluginConfig,
+  reviewPluginConfig,
+  reviewPluginFaults,
+  reviewPluginKubeconfig,
 } from '#shared/webhook/image-review.ts'
 import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
-import type { PlanOptions } from './options.ts'
+import type { SetupOptions } from './options.ts'
 
 /** What an API server needs to ask for ImageReviews. */
-export interface ImagePolicyPlan {
-  policy: ImagePolicy
+export interface ReviewPluginSetup {
+  policy: ReviewPluginConfig
   /** Holds the token of the cluster. */
   kubeconfig: object
   /** Said aloud, a line each: what is not asked about, and what happens when nobody answers. */
@@ -25,7 +25,7 @@ export interface ImagePolicyPlan {
 }
 
 /** What there is to know about one cluster. */
-export interface ImagePolicyInput {
+export interface ReviewPluginInput {
   cluster: ClusterConfig
   /** Those of the cluster. */
   policies: readonly CompiledPolicy[]
@@ -39,8 +39,8 @@ export interface ImagePolicyInput {
 }
 
 /** Why there is no configuration of ImagePolicyWebhook with these options and this config, everything at once. */
-export function imagePolicyRefusals(
-  options: PlanOptions,
+export function reviewPluginRefusals(
+  options: SetupOptions,
   { name, imageReview }: ClusterConfig,
   index: number,
 ): Fault[] {
@@ -67,7 +67,9 @@ export function imagePolicyRefusals(
 }
 
 /** The plugin's configuration and kubeconfig for a cluster, and what an API server would not take of them. */
-export function planImagePolicy(input: ImagePolicyInput): ImagePolicyPlan & { faults: Fault[] } {
+export function setUpReviewPlugin(
+  input: ReviewPluginInput,
+): ReviewPluginSetup & { faults: Fault[] } {
   const { cluster, policies, endpoints, token, ...rest } = input
   const { allowTTLSeconds, denyTTLSeconds } = cluster.imageReview ?? {}
   const options = {
@@ -76,20 +78,20 @@ export function planImagePolicy(input: ImagePolicyInput): ImagePolicyPlan & { fa
     ...(allowTTLSeconds !== undefined && { allowTTLSeconds }),
     ...(denyTTLSeconds !== undefined && { denyTTLSeconds }),
   }
-  const policy = imagePolicyOf(options)
-  const faults = imagePolicyFaults(policy, options.url).map(({ path, message }) => ({
-    path: `${IMAGE_POLICY_PLUGIN} ${path}`,
+  const policy = reviewPluginConfig(options)
+  const faults = reviewPluginFaults(policy, options.url).map(({ path, message }) => ({
+    path: `${REVIEW_PLUGIN} ${path}`,
     message,
   }))
   return {
     policy,
-    kubeconfig: imagePolicyKubeconfig(options),
+    kubeconfig: reviewPluginKubeconfig(options),
     notes: [...notesOn(policy, cluster), ...pinningNotes(cluster, policies)],
     faults,
   }
 }
 
-function notesOn({ allowTTL, denyTTL }: ImagePolicy, { mode }: ClusterConfig): string[] {
+function notesOn({ allowTTL, denyTTL }: ReviewPluginConfig, { mode }: ClusterConfig): string[] {
   return [
     'asked about: images of Pods that are created or updated, and of ephemeral containers that are added, in every namespace, kube-system among them',
     'not asked about: Deployments and whatever else makes Pods, so that a bad image shows when its Pod is made; image volumes; and Pods whose images, annotations and namespace have an answer that is kept',

@@ -1,7 +1,7 @@
 import type { TokenSource } from './token.ts'
 
 /** The options of the command that say what is made. */
-export interface PlanOptions extends TokenSource {
+export interface SetupOptions extends TokenSource {
   config: string
   cluster: string
   flavour: Flavour

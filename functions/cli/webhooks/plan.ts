@@ -7,7 +7,7 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { CallerCredential } from '#shared/webhook/caller.ts'
 import { type Companion, companionPolicies } from '#shared/webhook/companion.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
-import { IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-review.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/image-review.ts'
 import { UPSTREAM_BASE_NAME } from '#shared/webhook/names.ts'
 import { mergeSelectors } from '#shared/webhook/selectors.ts'
 import type {
@@ -19,10 +19,10 @@ import type {
 import { clusterNamed, readDeployment } from '../common/deployment.ts'
 import type { Io } from '../common/io.ts'
 import { type CaBundle, caFileOf, readCaBundle } from './ca.ts'
-import { type ImagePolicyPlan, imagePolicyRefusals, planImagePolicy } from './image-review.ts'
-import type { Flavour, PlanOptions } from './options.ts'
+import { type ReviewPluginSetup, reviewPluginRefusals, setUpReviewPlugin } from './image-review.ts'
+import type { Flavour, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
-import { imagePolicyNotes, SAFE_NAMESPACES, safetyNotes } from './safety.ts'
+import { reviewPluginNotes, SAFE_NAMESPACES, safetyNotes } from './safety.ts'
 import { targetOf } from './target.ts'
 import { type UrlToken, urlToken } from './token.ts'
 import { minorOf, staticNotes } from './version.ts'
@@ -39,7 +39,7 @@ export interface Plan {
   /** Absent where ImagePolicyWebhook alone is wanted. */
   webhooks?: Pick<GeneratedWebhooks, 'mutating' | 'validating'>
   companion: Companion['objects']
-  imagePolicy?: ImagePolicyPlan
+  imagePolicy?: ReviewPluginSetup
   /** How the API server shows who it is. */
   credentials: readonly CallerCredential[]
   ca?: CaBundle
@@ -51,7 +51,7 @@ export interface Plan {
  * What a cluster has to apply, checked. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every fault of the config, the policies and the
  * configurations; `now` is epoch milliseconds.
  */
-export async function planWebhooks(io: Io, options: PlanOptions, now: number): Promise<Plan> {
+export async function planWebhooks(io: Io, options: SetupOptions, now: number): Promise<Plan> {
   const { deployment } = await readDeployment(options.config)
   const { clusters } = deployment.config
   const cluster = clusterNamed(deployment.config, options.cluster, options.config)
@@ -92,7 +92,7 @@ export async function planWebhooks(io: Io, options: PlanOptions, now: number): P
 /** What the options ask for, or undefined where this cluster or its API server cannot have it. What is said about it is for people. */
 async function askedFor(
   refusals: Refusals,
-  options: PlanOptions,
+  options: SetupOptions,
   cluster: ClusterConfig,
   index: number,
 ): Promise<{ minor: number | undefined; notes: readonly string[] } | undefined> {
@@ -100,7 +100,7 @@ async function askedFor(
     const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
     return { minor, notes: options.flavour === 'static' ? staticNotes(options, minor) : [] }
   })
-  if (wantsImagePolicy(options)) refusals.add(imagePolicyRefusals(options, cluster, index))
+  if (wantsReviewPlugin(options)) refusals.add(reviewPluginRefusals(options, cluster, index))
   return refusals.isEmpty ? asked : undefined
 }
 
@@ -110,13 +110,13 @@ function endFaults({ name, notAfter }: ClusterConfig, index: number, now: number
   return [{ path: `clusters[${index}].notAfter`, message }]
 }
 
-function wantsImagePolicy({ flavour, imagePolicy }: PlanOptions): boolean {
+function wantsReviewPlugin({ flavour, imagePolicy }: SetupOptions): boolean {
   return flavour === 'image-policy' || imagePolicy === true
 }
 
 /** Everything that parts are made from but the token. */
 interface Given {
-  options: PlanOptions
+  options: SetupOptions
   cluster: ClusterConfig
   endpoints: Endpoints
   credentials: readonly CallerCredential[]
@@ -130,7 +130,7 @@ interface Parts {
   target: WebhookTarget
   webhooks: GeneratedWebhooks | undefined
   companion: Companion | undefined
-  imagePolicy: ReturnType<typeof planImagePolicy> | undefined
+  imagePolicy: ReturnType<typeof setUpReviewPlugin> | undefined
 }
 
 /** Stands for a token that is not known yet: an API server never sees the placeholder. */
@@ -164,8 +164,8 @@ async function partsOf(given: Given, token: string): Promise<Parts> {
   const companion =
     options.companion && webhooks && (await companionPolicies(webhooks.mutating, how))
   const folder = options.serverFolder
-  const imagePolicy = wantsImagePolicy(options)
-    ? planImagePolicy({ cluster, policies, endpoints, token, credentials, folder, ...ca })
+  const imagePolicy = wantsReviewPlugin(options)
+    ? setUpReviewPlugin({ cluster, policies, endpoints, token, credentials, folder, ...ca })
     : undefined
   return { target, webhooks, companion, imagePolicy }
 }
@@ -183,7 +183,7 @@ function notesOn(
     ...(webhooks?.notes ?? []),
     ...(companion?.notes ?? []),
     ...(webhooks ? about(safetyNotes(options, cluster)) : []),
-    ...(imagePolicy ? about(imagePolicyNotes(options, imagePolicy), IMAGE_POLICY_PLUGIN) : []),
+    ...(imagePolicy ? about(reviewPluginNotes(options, imagePolicy), REVIEW_PLUGIN) : []),
   ]
 }
 
@@ -193,7 +193,7 @@ function policiesFor(deployment: Deployment, cluster: ClusterConfig): CompiledPo
 }
 
 function optionsFor(
-  { baseName, forceIgnore, safeSelectors, flavour }: PlanOptions,
+  { baseName, forceIgnore, safeSelectors, flavour }: SetupOptions,
   { name, webhooks = {}, timeouts }: ClusterConfig,
   more: Pick<WebhookOptions, 'target' | 'onMissing' | 'minor' | 'caBundle'>,
 ): WebhookOptions {

@@ -1,7 +1,7 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
-import type { ImagePolicyPlan } from './image-review.ts'
-import type { PlanOptions } from './options.ts'
+import type { ReviewPluginSetup } from './image-review.ts'
+import type { SetupOptions } from './options.ts'
 
 /** Whoever can label a namespace can take it out of image verification; that is what the label is for. */
 const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
@@ -17,7 +17,7 @@ export const SAFE_NAMESPACES: LabelSelector = {
 
 /** Said aloud of webhooks: who is not asked about, and what fails open. */
 export function safetyNotes(
-  { safeSelectors, forceIgnore, imagePolicy }: PlanOptions,
+  { safeSelectors, forceIgnore, imagePolicy }: SetupOptions,
   { webhooks, imageReview, mode }: ClusterConfig,
 ): string[] {
   const system = SYSTEM_NAMESPACES.join(' and ')
@@ -50,9 +50,9 @@ export function safetyNotes(
 }
 
 /** Said aloud of ImagePolicyWebhook. */
-export function imagePolicyNotes(
-  { service }: PlanOptions,
-  { notes }: ImagePolicyPlan,
+export function reviewPluginNotes(
+  { service }: SetupOptions,
+  { notes }: ReviewPluginSetup,
 ): readonly string[] {
   return service === undefined
     ? notes

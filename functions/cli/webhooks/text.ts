@@ -1,9 +1,9 @@
-import { IMAGE_POLICY_PLUGIN } from '#shared/webhook/image-review.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/image-review.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
 import type { Io } from '../common/io.ts'
 import { faultList } from '../common/output.ts'
 import type { OutputFile } from './files.ts'
-import type { ImagePolicyPlan } from './image-review.ts'
+import type { ReviewPluginSetup } from './image-review.ts'
 import type { Plan } from './plan.ts'
 
 /** What the cluster will ask, for people: every webhook with what it is about, what is left out, and which files say so. The token is not in it. */
@@ -25,17 +25,17 @@ export function planText(
     ...(mutating === undefined ? [] : [configurationText(io, mutating)]),
     ...(validating === undefined ? [] : [configurationText(io, validating)]),
     ...plan.companion.map(({ kind, metadata }) => `${kind} ${metadata.name}\n`),
-    ...(plan.imagePolicy === undefined ? [] : [imagePolicyText(io, plan.imagePolicy)]),
+    ...(plan.imagePolicy === undefined ? [] : [reviewPluginText(io, plan.imagePolicy)]),
     plan.notes.length === 0 ? '' : `${bold('notes')}\n${faultList(plan.notes)}`,
     where === undefined ? '' : `${bold('files')} in ${where}\n${lines.join('')}`,
   ].join('')
 }
 
-function imagePolicyText(io: Io, { policy }: ImagePolicyPlan): string {
+function reviewPluginText(io: Io, { policy }: ReviewPluginSetup): string {
   const { allowTTL, denyTTL, retryBackoff } = policy
   const kept = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'nothing' : `${seconds} s`))
   return [
-    `${io.colors.bold(IMAGE_POLICY_PLUGIN)}\n`,
+    `${io.colors.bold(REVIEW_PLUGIN)}\n`,
     `  keeps yes ${kept[0]} and no ${kept[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
     '    calls /image-review\n',
     '    about core: pods,pods/ephemeralcontainers (CREATE,UPDATE)\n',

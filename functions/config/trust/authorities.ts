@@ -5,15 +5,15 @@ import { TRUST_ENDS_SOON_DAYS } from '#shared/limits.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
 /** What a trusted root names: certificate authorities, transparency logs, certificate logs and timestamp authorities. */
-export type MaterialKind =
+export type AuthorityKind =
   | 'certificate authority'
   | 'log'
   | 'certificate log'
   | 'timestamp authority'
 
 /** One key or chain of a trusted root. */
-export interface Material {
-  kind: MaterialKind
+export interface TrustedAuthority {
+  kind: AuthorityKind
   /** As an operator knows it: its address, or the name in its certificate. */
   name: string
   /** SHA-256 of the key or the chain, its first 16 hex characters: the same for the same material. */
@@ -26,12 +26,12 @@ export interface Material {
 
 /** A difference between two trusted roots. */
 export type Change =
-  | ({ change: 'added' | 'removed' } & Material)
-  | ({ change: 'validity'; was: { from: string; until?: string } } & Material)
+  | ({ change: 'added' | 'removed' } & TrustedAuthority)
+  | ({ change: 'validity'; was: { from: string; until?: string } } & TrustedAuthority)
 
 const DAY_MS = 86_400_000
 
-const MEMBERS: readonly [string, MaterialKind][] = [
+const MEMBERS: readonly [string, AuthorityKind][] = [
   ['certificateAuthorities', 'certificate authority'],
   ['tlogs', 'log'],
   ['ctlogs', 'certificate log'],
@@ -39,14 +39,14 @@ const MEMBERS: readonly [string, MaterialKind][] = [
 ]
 
 /** Everything a trusted root names, in its order. For roots that `loadTrustedRoot` has accepted; throws `JSON_INVALID` for what is no JSON. */
-export function materialsOf(trustedRoot: Uint8Array): Material[] {
+export function materialsOf(trustedRoot: Uint8Array): TrustedAuthority[] {
   const json = decodeJson(trustedRoot)
   return MEMBERS.flatMap(([member, kind]) =>
     listOf(dig(json, member)).map((each) => read(kind, each)),
   )
 }
 
-function read(kind: MaterialKind, value: JsonValue): Material {
+function read(kind: AuthorityKind, value: JsonValue): TrustedAuthority {
   const key = dig(value, 'publicKey')
   const validity = dig(key ?? value, 'validFor')
   const certificates = listOf(dig(value, 'certChain', 'certificates'))
@@ -96,8 +96,11 @@ function nameOf(value: JsonValue): string {
 }
 
 /** What differs, in the order of the newer root and then of the older one. */
-export function changesOf(before: readonly Material[], after: readonly Material[]): Change[] {
-  const keyOf = ({ kind, id }: Material) => `${kind} ${id}`
+export function changesOf(
+  before: readonly TrustedAuthority[],
+  after: readonly TrustedAuthority[],
+): Change[] {
+  const keyOf = ({ kind, id }: TrustedAuthority) => `${kind} ${id}`
   const old = new Map(before.map((each) => [keyOf(each), each]))
   const young = new Set(after.map(keyOf))
   const changes = after.flatMap((each): Change[] => {
@@ -115,8 +118,11 @@ export function changesOf(before: readonly Material[], after: readonly Material[
  * Why nothing that is signed now can be verified with these, or undefined: every certificate authority has ended, or everybody who could
  * witness a signature has.
  */
-export function endedReason(materials: readonly Material[], now: number): string | undefined {
-  const groups: [string, readonly MaterialKind[]][] = [
+export function endedReason(
+  materials: readonly TrustedAuthority[],
+  now: number,
+): string | undefined {
+  const groups: [string, readonly AuthorityKind[]][] = [
     ['certificate authorities', ['certificate authority']],
     ['logs and timestamp authorities', ['log', 'timestamp authority']],
   ]
@@ -128,7 +134,7 @@ export function endedReason(materials: readonly Material[], now: number): string
 }
 
 /** For every kind whose last member has ended or ends soon, when; empty while there is nothing to do. */
-export function endingSoon(materials: readonly Material[], now: number): string[] {
+export function endingSoon(materials: readonly TrustedAuthority[], now: number): string[] {
   return MEMBERS.flatMap(([, kind]) => {
     const end = lastEnd(materials.filter((each) => each.kind === kind))
     if (end > now + TRUST_ENDS_SOON_DAYS * DAY_MS) return []
@@ -137,7 +143,7 @@ export function endingSoon(materials: readonly Material[], now: number): string[
 }
 
 /** When the last of them ends; never where there is none, or one without an end. */
-function lastEnd(materials: readonly Material[]): number {
+function lastEnd(materials: readonly TrustedAuthority[]): number {
   if (materials.length === 0) return Number.POSITIVE_INFINITY
   const ends = materials.map(({ until }) => (until === undefined ? Number.NaN : Date.parse(until)))
   return ends.some(Number.isNaN) ? Number.POSITIVE_INFINITY : Math.max(...ends)

@@ -1,11 +1,18 @@
 import https from 'node:https'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { toAdmissionError } from '#shared/errors.ts'
-import { getOwn, isJsonObject, type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
+import {
+  getOwn,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  parseJson,
+  stringifyJson,
+} from '#shared/json.ts'
 import { exchange, growth } from './webhook.ts'
 
 /** ImagePolicyWebhook as an API server is configured with it (`specs/kubernetes-admission.md` 9.3). */
-export interface ImagePolicyOptions {
+export interface ReviewPluginOptions {
   /** `server` of the kubeconfig: called as it is. */
   url: string
   /** PEM. */
@@ -26,7 +33,7 @@ export interface ImagePolicyOptions {
 }
 
 /** An ImageReview that was asked, or answered from memory. */
-export interface ImageReviewCall {
+export interface ReviewPluginCall {
   /** As it went over the wire. */
   spec: JsonObject
   /** What came back, or was kept; undefined where nothing did. */
@@ -47,15 +54,15 @@ export interface ReviewStatus {
 }
 
 /** What became of a request. */
-export interface Reviewed {
-  call: ImageReviewCall
+export interface ReviewPluginResult {
+  call: ReviewPluginCall
   refusal: { code: number; message: string } | undefined
   auditAnnotations: Record<string, string>
 }
 
-export interface ImagePolicy {
+export interface ReviewPlugin {
   /** Undefined for what the plugin does not look at. Never throws for anything a backend does. */
-  review(request: AdmissionRequest): Promise<Reviewed | undefined>
+  review(request: AdmissionRequest): Promise<ReviewPluginResult | undefined>
   close(): void
 }
 
@@ -74,7 +81,7 @@ const KEPT = 1024
 const AGAIN: ReadonlySet<number | undefined> = new Set([429, 500, 504])
 
 /** The plugin, with a memory of its own. */
-export function createImagePolicy(options: ImagePolicyOptions): ImagePolicy {
+export function createReviewPlugin(options: ReviewPluginOptions): ReviewPlugin {
   const agent = new https.Agent({ ca: options.ca, keepAlive: true })
   const kept = new Map<string, { status: ReviewStatus; until: number }>()
   return {
@@ -123,8 +130,8 @@ async function ask(
   spec: JsonObject,
   agent: https.Agent,
   kept: Map<string, { status: ReviewStatus; until: number }>,
-  options: ImagePolicyOptions,
-): Promise<ImageReviewCall> {
+  options: ReviewPluginOptions,
+): Promise<ReviewPluginCall> {
   const key = stringifyJson(spec)
   const known = kept.get(key)
   const call = { spec, tries: 0, ms: 0, used: {} }
@@ -155,7 +162,7 @@ function keep(
   kept: Map<string, { status: ReviewStatus; until: number }>,
   key: string,
   status: ReviewStatus,
-  { allowTTL, denyTTL, now }: ImagePolicyOptions,
+  { allowTTL, denyTTL, now }: ReviewPluginOptions,
 ): void {
   const seconds = status.allowed ? allowTTL || ALLOW_TTL : denyTTL || DENY_TTL
   kept.delete(key)
@@ -165,7 +172,7 @@ function keep(
 }
 
 /** Asks up to five times, where the next one may be answered: the connection broke, or the server said so. */
-async function tryAgain(spec: JsonObject, agent: https.Agent, options: ImagePolicyOptions) {
+async function tryAgain(spec: JsonObject, agent: https.Agent, options: ReviewPluginOptions) {
   const review = {
     kind: 'ImageReview',
     apiVersion: 'imagepolicy.k8s.io/v1alpha1',
@@ -214,10 +221,10 @@ function readAnswer(body: string): ReviewStatus {
 const AUDIT_KEY = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/
 
 function outcomeOf(
-  call: ImageReviewCall,
+  call: ReviewPluginCall,
   request: AdmissionRequest,
-  { defaultAllow = false }: ImagePolicyOptions,
-): Reviewed {
+  { defaultAllow = false }: ReviewPluginOptions,
+): ReviewPluginResult {
   const { status, failure = 'no answer', code } = call
   const forbidden = (text: string) => {
     return { code: 403, message: `pods "${nameOf(request)}" is forbidden: ${text}` }

@@ -2,24 +2,24 @@ import { performance } from 'node:perf_hooks'
 import { isDeepStrictEqual } from 'node:util'
 import { applyPatch } from '#shared/admission/patch.ts'
 import { type VerifiedResponse, verifyResponse } from '#shared/admission/response.ts'
-import type { AdmissionRequest, JsonObject, JsonPatchOperation } from '#shared/admission/types.ts'
+import type { AdmissionRequest, JsonPatchOperation } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { copyJson, parseJson } from '#shared/json.ts'
+import { copyJson, type JsonObject, parseJson } from '#shared/json.ts'
 import {
-  createImagePolicy,
-  type ImagePolicy,
-  type ImagePolicyOptions,
-  type ImageReviewCall,
+  createReviewPlugin,
+  type ReviewPlugin,
+  type ReviewPluginCall,
+  type ReviewPluginOptions,
 } from './image-review.ts'
 import { type Submission, toAdmissionRequest, withStoreFields } from './submission.ts'
-import { createWebhookClient, growth, type Webhook, type WebhookClient } from './webhook.ts'
+import { type CalledWebhook, createWebhookClient, growth, type WebhookClient } from './webhook.ts'
 
 /** Where in the chain a call was made; `reinvoke` is the second and last round of a mutating webhook. */
-export type Phase = 'mutate' | 'reinvoke' | 'validate'
+export type ChainStage = 'mutate' | 'reinvoke' | 'validate'
 
 /** One webhook call, with everything that went over the wire. */
 export interface WebhookCall {
-  phase: Phase
+  phase: ChainStage
   webhook: string
   request: AdmissionRequest
   /** The answer once it passed the API server's checks. */
@@ -44,7 +44,7 @@ export interface Admission {
   object: JsonObject | null
   calls: readonly WebhookCall[]
   /** The ImageReview of this submission, if ImagePolicyWebhook is on and there was one. */
-  imageReviews: readonly ImageReviewCall[]
+  imageReviews: readonly ReviewPluginCall[]
   warnings: readonly string[]
   /** As they stand in the audit log: `<webhook name>/<key>`, and the chain's own. */
   auditAnnotations: Readonly<Record<string, string>>
@@ -58,10 +58,10 @@ export interface ApiServerOptions {
   /** PEM; the `caBundle` of both webhooks. */
   ca: string
   /** Absent when the mutating webhook is not configured or does not match. */
-  mutating?: Webhook | undefined
-  validating?: Webhook | undefined
+  mutating?: CalledWebhook | undefined
+  validating?: CalledWebhook | undefined
   /** ImagePolicyWebhook; off when absent. */
-  imagePolicy?: Omit<ImagePolicyOptions, 'ca' | 'now' | 'meter'> | undefined
+  imagePolicy?: Omit<ReviewPluginOptions, 'ca' | 'now' | 'meter'> | undefined
   /** Epoch milliseconds, for `creationTimestamp`. */
   now: () => number
   /** Counters to read around every call, such as the requests a registry has received. */
@@ -84,7 +84,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const { ca, now, meter, imagePolicy } = options
   // What it has been told it keeps, however many submissions there are.
   const images =
-    imagePolicy && createImagePolicy({ ...imagePolicy, ca, now, ...(meter && { meter }) })
+    imagePolicy && createReviewPlugin({ ...imagePolicy, ca, now, ...(meter && { meter }) })
   return {
     admit: (submission, { later = [] } = {}) =>
       new Chain(options, { client, images }, submission).run(later),
@@ -103,17 +103,17 @@ interface Refusal {
 /** Whom a chain asks. */
 interface Backends {
   client: WebhookClient
-  images: ImagePolicy | undefined
+  images: ReviewPlugin | undefined
 }
 
 /** One submission on its way through the chain. */
 class Chain {
   readonly #options: ApiServerOptions
   readonly #client: WebhookClient
-  readonly #images: ImagePolicy | undefined
+  readonly #images: ReviewPlugin | undefined
   readonly #submission: Submission
   readonly #calls: WebhookCall[] = []
-  readonly #imageReviews: ImageReviewCall[] = []
+  readonly #imageReviews: ReviewPluginCall[] = []
   readonly #warnings = new Set<string>()
   readonly #audit: Record<string, string> = {}
   #object: JsonObject | null
@@ -156,7 +156,7 @@ class Chain {
     return this.#callMutating(webhook, 'reinvoke')
   }
 
-  async #callMutating(webhook: Webhook, phase: Phase): Promise<Refusal | undefined> {
+  async #callMutating(webhook: CalledWebhook, phase: ChainStage): Promise<Refusal | undefined> {
     const call = await this.#call(webhook, phase)
     if (call.failure !== undefined || call.response?.allowed === false)
       return this.#refusal(webhook, call)
@@ -200,7 +200,7 @@ class Chain {
   }
 
   /** Makes one call and records it, with its warnings and audit annotations (also those of a denial). */
-  async #call(webhook: Webhook, phase: Phase): Promise<WebhookCall> {
+  async #call(webhook: CalledWebhook, phase: ChainStage): Promise<WebhookCall> {
     const request = toAdmissionRequest(this.#submission, this.#object)
     const before = this.#options.meter?.() ?? {}
     const reply = await this.#client.post(webhook, request)
@@ -224,7 +224,7 @@ class Chain {
     return call
   }
 
-  #refusal(webhook: Webhook, call: WebhookCall): Refusal | undefined {
+  #refusal(webhook: CalledWebhook, call: WebhookCall): Refusal | undefined {
     if (call.failure === undefined) return call.response && rejection(webhook, call.response)
     if (webhook.failurePolicy === 'Fail') {
       const text = `failed calling webhook "${webhook.name}": ${call.failure}`
@@ -242,7 +242,7 @@ class Chain {
 function readReply(
   body: string,
   uid: string,
-  phase: Phase,
+  phase: ChainStage,
 ): Pick<WebhookCall, 'response' | 'patch' | 'failure'> {
   try {
     const response = verifyResponse(
@@ -268,7 +268,7 @@ function messageOf(thrown: unknown): string {
 }
 
 /** The status of a webhook's "no" (`specs/kubernetes-admission.md` 2.10), or undefined when it said yes. */
-function rejection(webhook: Webhook, response: VerifiedResponse): Refusal | undefined {
+function rejection(webhook: CalledWebhook, response: VerifiedResponse): Refusal | undefined {
   if (response.allowed) return undefined
   const { message, reason, code } = response.status ?? {}
   const said = message || reason

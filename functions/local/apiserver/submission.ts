@@ -2,11 +2,10 @@ import type {
   AdmissionRequest,
   GroupVersionKind,
   GroupVersionResource,
-  JsonObject,
   Operation,
   UserInfo,
 } from '#shared/admission/types.ts'
-import { isJsonObject, type JsonValue } from '#shared/json.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 
 /** What a client asks the API server to do. */
 export interface Submission {

@@ -4,7 +4,7 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 
 /** One entry of a webhook configuration, as far as a call needs it. */
-export interface Webhook {
+export interface CalledWebhook {
   /** `webhooks[].name`, such as `validate.countersign.dev`. */
   name: string
   /** `clientConfig.url`. */
@@ -26,7 +26,7 @@ const MAX_REPLY_BYTES = 16 * 1024 * 1024
 /** HTTPS to webhooks, trusting one CA, with connections kept alive between calls as the API server keeps them. */
 export interface WebhookClient {
   /** POSTs one AdmissionReview to the webhook's URL with `?timeout=`. Never throws. */
-  post(webhook: Webhook, request: AdmissionRequest): Promise<Reply>
+  post(webhook: CalledWebhook, request: AdmissionRequest): Promise<Reply>
   close(): void
 }
 
@@ -38,7 +38,7 @@ export function createWebhookClient(ca: string): WebhookClient {
 
 async function post(
   agent: https.Agent,
-  webhook: Webhook,
+  webhook: CalledWebhook,
   request: AdmissionRequest,
 ): Promise<Reply> {
   const url = new URL(webhook.url)

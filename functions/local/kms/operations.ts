@@ -4,7 +4,7 @@ import { KmsError } from './error.ts'
 import { type KeyStore, type LocalKey, macOf, privateKeyOf, publicKeyOf } from './store.ts'
 
 /** The body of a request after `JSON.parse`: an object, its members unchecked. */
-export type Input = Readonly<Record<string, unknown>>
+export type KmsRequestBody = Readonly<Record<string, unknown>>
 export type Output = Readonly<Record<string, unknown>>
 
 /** Message bytes one call may carry. */
@@ -12,7 +12,7 @@ const MAX_MESSAGE_BYTES = 4096
 
 /** Every operation of the local KMS by its name on the wire. */
 export const OPERATIONS: Readonly<
-  Record<string, (store: KeyStore, input: Input) => Output | Promise<Output>>
+  Record<string, (store: KeyStore, input: KmsRequestBody) => Output | Promise<Output>>
 > = {
   async CreateKey(store, input) {
     const key = await store.create({
@@ -128,7 +128,7 @@ function setState(key: LocalKey, state: LocalKey['state']): Output {
   return {}
 }
 
-function keyOf(store: KeyStore, input: Input): LocalKey {
+function keyOf(store: KeyStore, input: KmsRequestBody): LocalKey {
   return store.find(text(input, 'KeyId'))
 }
 
@@ -176,7 +176,7 @@ interface SignatureCall {
 }
 
 /** The checked parameters that Sign and Verify share. */
-function signatureCall(store: KeyStore, input: Input): SignatureCall {
+function signatureCall(store: KeyStore, input: KmsRequestBody): SignatureCall {
   const algorithm = text(input, 'SigningAlgorithm')
   const key = usableFor(store, input, 'SIGN_VERIFY', algorithm)
   const message = messageOf(input)
@@ -207,14 +207,19 @@ function signatureCall(store: KeyStore, input: Input): SignatureCall {
 
 function macCall(
   store: KeyStore,
-  input: Input,
+  input: KmsRequestBody,
 ): { key: LocalKey; algorithm: string; message: Buffer } {
   const algorithm = text(input, 'MacAlgorithm')
   const key = usableFor(store, input, 'GENERATE_VERIFY_MAC', algorithm)
   return { key, algorithm, message: messageOf(input) }
 }
 
-function usableFor(store: KeyStore, input: Input, usage: string, algorithm: string): LocalKey {
+function usableFor(
+  store: KeyStore,
+  input: KmsRequestBody,
+  usage: string,
+  algorithm: string,
+): LocalKey {
   const key = store.findUsable(text(input, 'KeyId'))
   if (key.usage !== usage) {
     throw new KmsError(
@@ -231,7 +236,7 @@ function usableFor(store: KeyStore, input: Input, usage: string, algorithm: stri
   return key
 }
 
-function messageOf(input: Input): Buffer {
+function messageOf(input: KmsRequestBody): Buffer {
   const message = blob(input, 'Message')
   if (message.length === 0 || message.length > MAX_MESSAGE_BYTES) {
     throw new KmsError('ValidationException', `Message must have 1 to ${MAX_MESSAGE_BYTES} bytes`)
@@ -243,7 +248,7 @@ function hashed(message: Uint8Array, hash: string): Buffer {
   return createHash(hash).update(message).digest()
 }
 
-function text(input: Input, name: string): string {
+function text(input: KmsRequestBody, name: string): string {
   const value = optionalText(input, name)
   if (value === undefined || value === '') {
     throw new KmsError(
@@ -254,12 +259,12 @@ function text(input: Input, name: string): string {
   return value
 }
 
-function optionalText(input: Input, name: string): string | undefined {
+function optionalText(input: KmsRequestBody, name: string): string | undefined {
   const value = Object.hasOwn(input, name) ? input[name] : undefined
   if (value === undefined || value === null || typeof value === 'string') return value ?? undefined
   throw new KmsError('SerializationException', `${name} is not a string`)
 }
 
-function blob(input: Input, name: string): Buffer {
+function blob(input: KmsRequestBody, name: string): Buffer {
   return Buffer.from(text(input, name), 'base64')
 }

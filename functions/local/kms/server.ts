@@ -1,11 +1,11 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { bodyOf, closeServer, listenLocally } from '../loopback.ts'
 import { KmsError } from './error.ts'
-import { type Input, OPERATIONS } from './operations.ts'
+import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'
 
 /** Something that goes wrong on purpose, for one operation or for all. */
-export type KmsFault = { operation?: string } & (
+export type InjectedKmsFault = { operation?: string } & (
   | { kind: 'throttle'; times: number }
   | { kind: 'error'; type: string; times: number }
   | { kind: 'slow'; ms: number }
@@ -31,7 +31,7 @@ export interface KmsEmulator {
   /** The replica in this region of a multi-region key of another emulator. */
   replicate(primary: LocalKey): LocalKey
   /** Injects a fault, or removes all with undefined. */
-  fail(fault: KmsFault | undefined): void
+  fail(fault: InjectedKmsFault | undefined): void
   close(): Promise<void>
 }
 
@@ -64,7 +64,7 @@ export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmu
 interface State {
   store: KeyStore
   calls: Record<string, number>
-  fault: KmsFault | undefined
+  fault: InjectedKmsFault | undefined
 }
 
 async function handle(
@@ -109,7 +109,7 @@ async function run(operation: string, body: string, store: KeyStore): Promise<ob
   return implementation(store, parseInput(body))
 }
 
-function parseInput(body: string): Input {
+function parseInput(body: string): KmsRequestBody {
   let input: unknown
   try {
     input = JSON.parse(body === '' ? '{}' : body)
@@ -120,7 +120,7 @@ function parseInput(body: string): Input {
     throw new KmsError('SerializationException', 'the body is not a JSON object')
   }
   // Checked just above; the members are checked where they are used.
-  return input as Input
+  return input as KmsRequestBody
 }
 
 /** Throws, waits, or says true when the connection is to be cut. */

@@ -14,25 +14,25 @@ interface Spec {
   usages: readonly string[]
   /** Signing or MAC algorithms, in the order KMS lists them; the first is what cosign signs with. */
   algorithms: readonly string[]
-  generate: () => Promise<Material>
+  generate: () => Promise<KeyMaterial>
 }
 
-type Material = { kind: 'pair'; privateKey: KeyObject } | { kind: 'mac'; secret: Buffer }
+type KeyMaterial = { kind: 'pair'; privateKey: KeyObject } | { kind: 'mac'; secret: Buffer }
 
 const generate = promisify(generateKeyPair)
-const ec = (namedCurve: string) => async (): Promise<Material> => {
+const ec = (namedCurve: string) => async (): Promise<KeyMaterial> => {
   const { privateKey } = await generate('ec', { namedCurve })
   return { kind: 'pair', privateKey }
 }
-const rsa = (modulusLength: number) => async (): Promise<Material> => {
+const rsa = (modulusLength: number) => async (): Promise<KeyMaterial> => {
   const { privateKey } = await generate('rsa', { modulusLength })
   return { kind: 'pair', privateKey }
 }
-const ed25519 = async (): Promise<Material> => {
+const ed25519 = async (): Promise<KeyMaterial> => {
   const { privateKey } = await generate('ed25519')
   return { kind: 'pair', privateKey }
 }
-const hmac = async (): Promise<Material> => ({ kind: 'mac', secret: randomBytes(32) })
+const hmac = async (): Promise<KeyMaterial> => ({ kind: 'mac', secret: randomBytes(32) })
 
 const RSA_ALGORITHMS = [
   'RSASSA_PKCS1_V1_5_SHA_256',
@@ -85,7 +85,7 @@ export interface LocalKey {
   state: 'Enabled' | 'Disabled' | 'PendingDeletion'
   createdAt: number
   deletionAt?: number
-  material: Material
+  material: KeyMaterial
 }
 
 interface Alias {

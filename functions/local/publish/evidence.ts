@@ -1,17 +1,17 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { toBase64, toHex } from '#shared/bytes.ts'
 import { toPem } from '../pem.ts'
-import type { BundleOptions, LocalSigstore } from '../sigstore/authority.ts'
+import type { LocalSigstore, SigstoreBundleOptions } from '../sigstore/authority.ts'
 import type { LeafOptions } from '../sigstore/certificate.ts'
 import type { Document } from '../sigstore/log.ts'
-import { type Evidence, localSigner, type Signer } from './signer.ts'
+import { type EvidenceSource, localSigner, type Signer } from './signer.ts'
 
 /** Which witnesses of a local Sigstore see a signature; `entry` may make the log's entry wrong. */
 export interface WitnessOptions {
   rekor?: 'v1' | 'v2' | 'unknown' | 'none'
   /** Seconds; null: no timestamp. By default one where the log tells no time. */
   timestamp?: number | null
-  entry?: BundleOptions
+  entry?: SigstoreBundleOptions
 }
 
 /** The same signer, whose signatures the witnesses of a local Sigstore have seen. */
@@ -21,7 +21,7 @@ export function witnessed(
   { rekor = 'v1', timestamp, entry = {} }: WitnessOptions = {},
 ): Signer {
   const at = timestamp === undefined ? (rekor === 'v1' ? null : sigstore.signedAt) : timestamp
-  const evidence: Evidence = { ...signer.evidence }
+  const evidence: EvidenceSource = { ...signer.evidence }
   if (rekor !== 'none') {
     evidence.entry = (about, content) => sigstore.entry(about, { rekor, content, ...entry })
   }

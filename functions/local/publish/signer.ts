@@ -1,6 +1,6 @@
 import { createHash, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
-import type { Document, Logged } from '../sigstore/log.ts'
+import type { Document, LogSubmission } from '../sigstore/log.ts'
 
 /** Whatever can sign like cosign: ECDSA in DER, RSA PKCS#1 v1.5, Ed25519. */
 export interface Signer {
@@ -10,7 +10,7 @@ export interface Signer {
   /** What messages are hashed with. */
   readonly hash: HashAlgorithm
   /** What goes with its signatures; nothing unless given. */
-  readonly evidence?: Evidence
+  readonly evidence?: EvidenceSource
   sign(message: Uint8Array): Promise<Uint8Array>
 }
 
@@ -78,11 +78,11 @@ function hintOf(spki: Uint8Array): string {
 }
 
 /** What goes with a signature so that those who do not hold the key may trust it. */
-export interface Evidence {
+export interface EvidenceSource {
   /** DER: the signer's certificate first, then those above it. */
   certificates?: readonly Uint8Array[]
   /** The log's entry about a signature. */
-  entry?: (about: Logged, content: 'message' | 'dsse') => Document
+  entry?: (about: LogSubmission, content: 'message' | 'dsse') => Document
   /** An RFC 3161 response over the bytes. */
   timestamp?: (bytes: Uint8Array) => Uint8Array
 }

@@ -8,7 +8,7 @@ import {
   usageOf,
 } from './certificate.ts'
 import { digestOf, newPair, type Pair, pairOf, signWith, spkiOf } from './keys.ts'
-import { type Document, type EntryOptions, type Logged, logEntry } from './log.ts'
+import { type Document, type EntryOptions, type LogSubmission, logEntry } from './log.ts'
 import { timestampResponse } from './timestamp.ts'
 
 /** Who the certificate says signed, unless told otherwise. */
@@ -24,7 +24,7 @@ const TSA_NAME = 'Example TSA CA'
 const TSA_SERIAL = 7
 
 /** What may differ between bundles. */
-export interface BundleOptions extends EntryOptions {
+export interface SigstoreBundleOptions extends EntryOptions {
   leaf?: LeafOptions
   /** Signs with a plain key instead of a certificate. */
   plainKey?: boolean
@@ -131,7 +131,7 @@ export class LocalSigstore {
   }
 
   /** A bundle, as a document of one's own. */
-  bundle(options: BundleOptions = {}): Document {
+  bundle(options: SigstoreBundleOptions = {}): Document {
     const { content = 'message', rekor = 'v1', hash = 'sha256' } = options
     const { artifact = ARTIFACT, signer = newPair() } = options
     const leaf = options.plainKey ? undefined : this.leaf(signer, options.leaf)
@@ -162,7 +162,7 @@ export class LocalSigstore {
   }
 
   /** The log entry about a signature, with promise and proof. */
-  entry(about: Logged, options: BundleOptions): Document {
+  entry(about: LogSubmission, options: SigstoreBundleOptions): Document {
     const isV2 = options.rekor === 'v2'
     const v1 = options.rekor === 'unknown' ? this.unknownLog : this.rekor
     const log = isV2
@@ -175,7 +175,10 @@ export class LocalSigstore {
   }
 }
 
-function statementOf(artifact: Uint8Array, { subjectDigest, predicateType }: BundleOptions) {
+function statementOf(
+  artifact: Uint8Array,
+  { subjectDigest, predicateType }: SigstoreBundleOptions,
+) {
   return {
     _type: 'https://in-toto.io/Statement/v1',
     subject: [{ name: 'a', digest: subjectDigest ?? { sha256: toHex(digestOf(artifact)) } }],

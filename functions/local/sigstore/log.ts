@@ -8,7 +8,7 @@ import { digestOf, type Pair, signWith, spkiOf } from './keys.ts'
 export type Document = Record<string, unknown>
 
 /** What a log entry is about. */
-export interface Logged {
+export interface LogSubmission {
   signature: Uint8Array
   /** The signer's certificate; without one, its key is logged. */
   leaf: Uint8Array | undefined
@@ -47,7 +47,7 @@ export interface Log {
 /** A bundle's log entry about a signature, with promise and proof; v2 logs make no promises and tell no times. */
 export function logEntry(
   log: Log,
-  about: Logged,
+  about: LogSubmission,
   options: EntryOptions & { integratedTime: number },
 ): Document {
   const byContent = options.content === 'dsse' ? 'dsse 0.0.1' : 'hashedrekord 0.0.1'
@@ -96,14 +96,14 @@ function proofOf(log: Log, body: Uint8Array, options: EntryOptions): Document {
   }
 }
 
-function bodyOf(kind: string, about: Logged): Document {
+function bodyOf(kind: string, about: LogSubmission): Document {
   const [name, apiVersion] = kind.split(' ')
   return { apiVersion, kind: name, spec: specOf(kind, about) }
 }
 
 function specOf(
   kind: string,
-  { signature, leaf, signer, payload, message, hash }: Logged,
+  { signature, leaf, signer, payload, message, hash }: LogSubmission,
 ): Document {
   const verifier =
     leaf === undefined

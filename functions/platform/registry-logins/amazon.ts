@@ -1,7 +1,7 @@
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { HashPort } from '#shared/ports.ts'
-import { field, isObject, type JsonObject } from '#shared/registry/json-object.ts'
+import { field, isObject, type RegistryObject } from '#shared/registry/json-object.ts'
 import type { AwsCredentials } from '../kms/aws.ts'
 import { signed } from '../sigv4.ts'
 import type { Login } from './cache.ts'
@@ -46,7 +46,7 @@ export async function amazonLogin(
 }
 
 /** Private registries answer with a list of one, public ones without the list. */
-function loginIn(answer: JsonObject, host: string): Login {
+function loginIn(answer: RegistryObject, host: string): Login {
   const data = field(answer, 'authorizationData')
   const found = Array.isArray(data) ? data[0] : data
   const [token, expiresAt] = ['authorizationToken', 'expiresAt'].map((name) =>

@@ -3,14 +3,19 @@ import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS, REGISTRY_TOKEN_TTL_MS } from
 import type { FetchPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createGuardedFetch, type GuardedRequest } from '#shared/registry/fetch.ts'
-import { field, isObject, type JsonObject, parseJsonObject } from '#shared/registry/json-object.ts'
+import {
+  field,
+  isObject,
+  parseJsonObject,
+  type RegistryObject,
+} from '#shared/registry/json-object.ts'
 
 /** Posts to a provider's own endpoint and gives the JSON object of its 200. */
 export type CloudCall = (
   url: string,
   post: NonNullable<GuardedRequest['post']>,
   signal: AbortSignal,
-) => Promise<JsonObject>
+) => Promise<RegistryObject>
 
 /** Answers with status 400 that pass by themselves. */
 const PASSING: ReadonlySet<string> = new Set([
@@ -53,19 +58,19 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
 }
 
 /** A member that has to be a text that can stand in a header. Throws `REGISTRY_UNREACHABLE`: whatever answered is not the provider. */
-export function tokenIn(answer: JsonObject, name: string, what: string): string {
+export function tokenIn(answer: RegistryObject, name: string, what: string): string {
   const value = field(answer, name)
   if (typeof value === 'string' && /^[\x21-\x7e]+$/.test(value)) return value
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered without ${name}`)
 }
 
 /** `expires_in` of an OAuth 2 answer, milliseconds. */
-export function lifetimeOf(answer: JsonObject): number {
+export function lifetimeOf(answer: RegistryObject): number {
   const seconds = field(answer, 'expires_in')
   return typeof seconds === 'number' && seconds >= 0 ? seconds * 1000 : REGISTRY_TOKEN_TTL_MS
 }
 
-function read(body: Uint8Array, what: string): JsonObject | undefined {
+function read(body: Uint8Array, what: string): RegistryObject | undefined {
   try {
     return parseJsonObject(body, what)
   } catch (thrown) {
@@ -75,7 +80,7 @@ function read(body: Uint8Array, what: string): JsonObject | undefined {
 }
 
 /** The code of an error as AWS (`__type`), OAuth 2 (`error`) or a registry (`errors`) writes it. Prose could hold anything and stays out. */
-function errorOf(answer: JsonObject): string {
+function errorOf(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
   const first = Array.isArray(errors) && isObject(errors[0]) ? field(errors[0], 'code') : undefined
   const found = field(answer, '__type') ?? field(answer, 'error') ?? first

@@ -1,22 +1,22 @@
 import type { LabelSelector, MatchConstraints, ResourceRule } from '#shared/policy/types.ts'
-import { among, type Check, isObject } from './guards.ts'
+import { among, isObject, type ShapeGuard } from './guards.ts'
 
 /** Names each member once, so that the compiler asks for what is added. */
-type Members<T> = Readonly<Record<keyof T, Check>>
+type Members<T> = Readonly<Record<keyof T, ShapeGuard>>
 
-const isText: Check = (value) => typeof value === 'string'
+const isText: ShapeGuard = (value) => typeof value === 'string'
 const listOf =
-  (check: Check): Check =>
+  (check: ShapeGuard): ShapeGuard =>
   (value) =>
     Array.isArray(value) && value.every(check)
 const optional =
-  (check: Check): Check =>
+  (check: ShapeGuard): ShapeGuard =>
   (value) =>
     value === undefined || check(value)
 
 /** An object of these members and no other: one more may say what a policy is not about. */
-function objectOf<T>(members: Members<T>): Check {
-  const checks = new Map<string, Check>(Object.entries(members))
+function objectOf<T>(members: Members<T>): ShapeGuard {
+  const checks = new Map<string, ShapeGuard>(Object.entries(members))
   return (value) => {
     if (!isObject(value)) return false
     const own = new Map<string, unknown>(Object.entries(value))
@@ -27,7 +27,7 @@ function objectOf<T>(members: Members<T>): Check {
   }
 }
 
-const isLabels: Check = (value) => isObject(value) && Object.values(value).every(isText)
+const isLabels: ShapeGuard = (value) => isObject(value) && Object.values(value).every(isText)
 
 const isRequirement = objectOf<NonNullable<LabelSelector['matchExpressions']>[number]>({
   key: isText,
@@ -50,7 +50,7 @@ const isRule = objectOf<ResourceRule>({
 })
 
 /** True for constraints as the compiler of this version makes them: nothing looks at them before a request comes. */
-export const isConstraints: Check = objectOf<MatchConstraints>({
+export const isConstraints: ShapeGuard = objectOf<MatchConstraints>({
   resourceRules: listOf(isRule),
   excludeResourceRules: listOf(isRule),
   matchPolicy: optional(among('Exact', 'Equivalent')),

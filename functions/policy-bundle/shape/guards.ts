@@ -1,9 +1,9 @@
 /** Whether a value is what a member of a bundle has to be. */
-export type Check = (value: unknown) => boolean
+export type ShapeGuard = (value: unknown) => boolean
 
 /** True of these words. */
 export const among =
-  (...words: readonly string[]): Check =>
+  (...words: readonly string[]): ShapeGuard =>
   (value) =>
     typeof value === 'string' && words.includes(value)
 

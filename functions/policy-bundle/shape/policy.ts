@@ -1,12 +1,12 @@
 import type { CompiledPolicy, PolicyAttestor } from '#shared/policy/types.ts'
 import { isConstraints } from './constraints.ts'
-import { among, type Check, isObject } from './guards.ts'
+import { among, isObject, type ShapeGuard } from './guards.ts'
 
-const isText: Check = (value) => typeof value === 'string' && value !== ''
-const isFlag: Check = (value) => typeof value === 'boolean'
-const isList: Check = (value) => Array.isArray(value) && value.every(isObject)
-const isSeconds: Check = (value) => Number.isInteger(value)
-const isActions: Check = (value) =>
+const isText: ShapeGuard = (value) => typeof value === 'string' && value !== ''
+const isFlag: ShapeGuard = (value) => typeof value === 'boolean'
+const isList: ShapeGuard = (value) => Array.isArray(value) && value.every(isObject)
+const isSeconds: ShapeGuard = (value) => Number.isInteger(value)
+const isActions: ShapeGuard = (value) =>
   Array.isArray(value) && value.length > 0 && value.every(among('Deny', 'Audit', 'Warn'))
 
 /** Names each once, so that the compiler asks for what is added. */
@@ -18,7 +18,7 @@ const ATTESTOR_KINDS: Readonly<Record<PolicyAttestor['kind'], true>> = {
   unresolved: true,
 }
 
-const isAttestors: Check = (value) =>
+const isAttestors: ShapeGuard = (value) =>
   Array.isArray(value) &&
   value.every((each) => {
     const { kind } = isObject(each) ? each : {}
@@ -26,7 +26,7 @@ const isAttestors: Check = (value) =>
   })
 
 /** What every compiled policy has. */
-const MEMBERS: Readonly<Record<Required, Check>> = {
+const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
   kind: among('ImageValidatingPolicy', 'NamespacedImageValidatingPolicy'),
   apiVersion: isText,
   name: isText,
@@ -51,7 +51,7 @@ const MEMBERS: Readonly<Record<Required, Check>> = {
 }
 
 /** What it may have. Policies about files, which have a `mode`, are in no deployment. */
-const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, Check>> = {
+const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, ShapeGuard>> = {
   namespace: isText,
   autogen: among('defaults', 'cronjobs'),
   credentials: isObject,

@@ -1,7 +1,7 @@
 import type { Node } from '../ast.ts'
 import { type Places, walk } from '../tree.ts'
 import type { CompileResult, TypeName } from '../types.ts'
-import { type Checked, type CheckFault, check } from './check/check.ts'
+import { type CheckFault, type CheckResult, check } from './check/check.ts'
 import { TypeLimit } from './check/infer.ts'
 import { validate } from './check/validators.ts'
 import type { Environment } from './environment.ts'
@@ -55,7 +55,7 @@ export function compile(
 
 /** What the API server objects to in an expression that checks. */
 function validated(
-  checked: Checked,
+  checked: CheckResult,
   places: Places,
   environment: Environment,
 ): readonly CheckFault[] {

@@ -8,10 +8,10 @@ import type { Macro } from './parse/macros.ts'
 import type { MacroTable } from './parse/parse.ts'
 import {
   BASELINE_MINOR,
-  type Library,
   libraryOf,
   NEWEST_MINOR,
   OLDEST_MINOR,
+  type ProfileDeclarations,
   type Validation,
 } from './profiles.ts'
 import { type CheckedFunction, FunctionTable } from './signatures.ts'
@@ -38,7 +38,7 @@ import {
 } from './type.ts'
 
 /** Name → type; a name may have dots. */
-export type Variables = Readonly<Record<string, TypeName>>
+export type VariableTypes = Readonly<Record<string, TypeName>>
 
 export interface EnvironmentOptions {
   profile: Profile
@@ -51,7 +51,7 @@ export interface EnvironmentOptions {
   isNew?: boolean
   /** The namespace names are looked up in first, such as `com.example`. */
   container?: string
-  variables: Variables
+  variables: VariableTypes
   /** Field tables of more declared types. */
   objectTypes?: ObjectTypes
   /** More functions, or more overloads of functions that are there. */
@@ -128,7 +128,7 @@ export class Environment {
   }
 
   /** This environment with more variables and more declared types. */
-  extend(variables: Variables, objectTypes: ObjectTypes = {}): Environment {
+  extend(variables: VariableTypes, objectTypes: ObjectTypes = {}): Environment {
     const parts = this.#parts
     const structs = new Set([...parts.structs, ...Object.keys(objectTypes)])
     const idents = new Map(parts.idents)
@@ -210,7 +210,7 @@ export class Environment {
   }
 }
 
-function partsOf(library: Library, options: EnvironmentOptions): Parts {
+function partsOf(library: ProfileDeclarations, options: EnvironmentOptions): Parts {
   const patchTypes = options.patchTypes ?? false
   const objectTypes = {
     ...library.objectTypes,
@@ -260,7 +260,7 @@ const STANDARD_TYPES: ReadonlyMap<string, Type> = new Map(
 
 function declareIdents(
   idents: Map<string, Type>,
-  variables: Variables,
+  variables: VariableTypes,
   objectTypes: ObjectTypes,
   structs: ReadonlySet<string>,
 ): void {

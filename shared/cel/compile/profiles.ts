@@ -56,7 +56,7 @@ export type Validation =
   | 'plain-fields'
 
 /** What an environment has before anything is added to it. */
-export interface Library {
+export interface ProfileDeclarations {
   functions: readonly FunctionDeclaration[]
   macros: readonly Macro[]
   objectTypes: ObjectTypes
@@ -68,13 +68,13 @@ export interface Library {
 }
 
 /** The libraries of a profile; `minor` is the Kubernetes version the `kubernetes` profile imitates. */
-export function libraryOf(profile: Profile, minor: number = BASELINE_MINOR): Library {
+export function libraryOf(profile: Profile, minor: number = BASELINE_MINOR): ProfileDeclarations {
   if (profile === 'spec') return SPEC
   return profile === 'kyverno' ? KYVERNO : kubernetes(minor)
 }
 
 /** kubernetes-admission.md 5.1: what each version has of what is introduced from 1.30 on; 29 has none of it. */
-function kubernetes(minor: number): Library {
+function kubernetes(minor: number): ProfileDeclarations {
   const since = <T>(introduced: number, items: readonly T[]): readonly T[] =>
     minor >= introduced ? items : []
   return {
@@ -111,7 +111,7 @@ function kubernetes(minor: number): Library {
 }
 
 /** image-validating-policy.md 2.1: everything of the API server, and cel-go's own extensions. */
-const KYVERNO: Library = {
+const KYVERNO: ProfileDeclarations = {
   ...kubernetes(BASELINE_MINOR),
   functions: [
     ...kubernetes(BASELINE_MINOR).functions,
@@ -124,7 +124,7 @@ const KYVERNO: Library = {
 }
 
 /** cel-go itself with every extension library at its newest version. */
-const SPEC: Library = {
+const SPEC: ProfileDeclarations = {
   functions: [
     ...standardFunctions(true),
     ...OPTIONAL_FUNCTIONS,

@@ -2,7 +2,7 @@ import type { FunctionDeclaration, OverloadDeclaration } from './declare/declara
 import { paramOf, parseType, type Type } from './type.ts'
 
 /** An overload with its types read; its type variables have the indices 0, 1, …. */
-export interface Signature {
+export interface OverloadSignature {
   id: string
   args: readonly Type[]
   result: Type
@@ -13,7 +13,7 @@ export interface Signature {
 
 export interface CheckedFunction {
   name: string
-  signatures: readonly Signature[]
+  signatures: readonly OverloadSignature[]
 }
 
 const NONE: readonly string[] = []
@@ -65,7 +65,7 @@ export class FunctionTable {
     this.#hosts.set(name, [...hosts, ...overloads.map(({ id }) => ({ id, host }))])
   }
 
-  #signature({ id, args, result, member, typeParams }: OverloadDeclaration): Signature {
+  #signature({ id, args, result, member, typeParams }: OverloadDeclaration): OverloadSignature {
     const params = new Map((typeParams ?? []).map((name, index) => [name, paramOf(name, index)]))
     const names = { isStruct: this.#isStruct, params }
     return {

@@ -38,7 +38,7 @@ export class Authorizer extends Opaque {
   }
 }
 
-class Check extends Opaque {
+class AccessQuery extends Opaque {
   readonly type: string
   readonly user: AuthorizerUser
   readonly attributes: AuthorizerAttributes
@@ -54,20 +54,20 @@ class Check extends Opaque {
   }
 }
 
-class PathCheck extends Check {
+class PathCheck extends AccessQuery {
   constructor(user: AuthorizerUser, attributes: AuthorizerAttributes) {
     super('PathCheck', user, attributes)
   }
 }
 
-class GroupCheck extends Check {
+class GroupCheck extends AccessQuery {
   constructor(user: AuthorizerUser, attributes: AuthorizerAttributes) {
     super('GroupCheck', user, attributes)
   }
 }
 
 /** A check of a resource; `authorizer.requestResource` is one with the request's own attributes. */
-export class ResourceCheck extends Check {
+export class ResourceCheck extends AccessQuery {
   constructor(user: AuthorizerUser, attributes: AuthorizerAttributes) {
     super('ResourceCheck', user, attributes)
   }
@@ -122,7 +122,7 @@ function setting(attribute: keyof AuthorizerAttributes) {
     new ResourceCheck(user, { ...attributes, [attribute]: value })
 }
 
-function check({ user, attributes }: Check, verb: string, frame: Frame): CelResult {
+function check({ user, attributes }: AccessQuery, verb: string, frame: Frame): CelResult {
   const plainUser: JsonValue = JSON.parse(JSON.stringify(user))
   const answer = callHost(frame, 'authorize', [{ user: plainUser, verb, ...attributes }])
   if (answer instanceof CelError) return answer

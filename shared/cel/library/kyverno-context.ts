@@ -30,7 +30,7 @@ export function contextOf(type: string): Guard<LibraryContext> {
 }
 
 /** What `resource.ToGVR` gives. */
-export class GroupVersionResource extends Opaque {
+export class GvrValue extends Opaque {
   readonly type = KYVERNO.gvr
   readonly apiVersion: string
   readonly resource: string

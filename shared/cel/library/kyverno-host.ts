@@ -14,13 +14,13 @@ import {
 } from '../run/implementation.ts'
 import { toJson } from '../run/to-json.ts'
 import { CelError, type CelResult, type CelValue, isMap } from '../values.ts'
-import { contextOf, GroupVersionResource, KYVERNO, LibraryContext } from './kyverno-context.ts'
+import { contextOf, GvrValue, KYVERNO, LibraryContext } from './kyverno-context.ts'
 import { parseTimestamp } from './time.ts'
 
 const isHttp = contextOf(KYVERNO.http)
 const isResource = contextOf(KYVERNO.resource)
 const isGlobalContext = contextOf(KYVERNO.globalContext)
-const isGvr: Guard<GroupVersionResource> = instance(GroupVersionResource)
+const isGvr: Guard<GvrValue> = instance(GvrValue)
 
 /** The pattern of `random()` without one. */
 const RANDOM_PATTERN = '[0-9a-z]{8}'
@@ -91,7 +91,7 @@ function resourceFunctions(spell: Spell, suffix: string): Library {
   const [get, listing, post] = [spell('Get'), spell('List'), spell('Post')]
   /** The two parts of what `ToGVR` gave, in the place of the two texts. */
   const parts = (args: readonly CelValue[], ...more: readonly CelValue[]) => {
-    const gvr = args[1] instanceof GroupVersionResource ? args[1] : undefined
+    const gvr = args[1] instanceof GvrValue ? args[1] : undefined
     return [gvr?.apiVersion, gvr?.resource, ...args.slice(2), ...more]
   }
   const asThey = (args: readonly CelValue[], ...more: readonly CelValue[]) => [
@@ -159,7 +159,7 @@ function namespacedResourceFunctions(spell: Spell, suffix: string): Library {
   /** A place by two texts or by what `ToGVR` gave, then no namespace, then the rest. */
   const place = (args: readonly CelValue[], ...more: readonly CelValue[]) => {
     const [, first = null, second = null, ...rest] = args
-    return first instanceof GroupVersionResource
+    return first instanceof GvrValue
       ? [first.apiVersion, first.resource, null, ...args.slice(2), ...more]
       : [first, second, null, ...rest, ...more]
   }
@@ -187,7 +187,7 @@ function gvrOf(answer: CelResult): CelResult {
   if (typeof apiVersion !== 'string' || typeof resource !== 'string') {
     return new CelError('resource.ToGVR: the host did not answer with apiVersion and resource')
   }
-  return new GroupVersionResource(apiVersion, resource)
+  return new GvrValue(apiVersion, resource)
 }
 
 function isPlain(value: CelValue): value is { [key: string]: CelValue } {

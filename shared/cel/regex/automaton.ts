@@ -1,5 +1,5 @@
 import { assertionsBetween, likeness, NONE, TOLD_APART } from './assertion.ts'
-import { ASSERT, CAPTURE, MATCH, type Program, RUNE, SPLIT, takes } from './program.ts'
+import { ASSERT, CAPTURE, MATCH, type RegexProgram, RUNE, SPLIT, takes } from './program.ts'
 import { grown, lastNotAbove } from './ranges.ts'
 import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
@@ -23,7 +23,7 @@ type State = readonly number[]
 export class Automaton {
   /** Instructions looked at while states were built. */
   steps = 0
-  readonly #program: Program
+  readonly #program: RegexProgram
   readonly #starts: Starts
   /** First character of every class, in order. */
   readonly #classes: readonly number[]
@@ -38,7 +38,7 @@ export class Automaton {
   #rows = new Int32Array(0)
   #kept = 0
 
-  constructor(program: Program) {
+  constructor(program: RegexProgram) {
     this.#program = program
     this.#starts = startsOf(program)
     this.#classes = classesOf(program)
@@ -131,7 +131,7 @@ export class Automaton {
 }
 
 /** First character of every run that the program treats alike. */
-function classesOf({ ops, args, sets, hasAsserts }: Program): readonly number[] {
+function classesOf({ ops, args, sets, hasAsserts }: RegexProgram): readonly number[] {
   const firsts = new Set([0])
   for (const ranges of hasAsserts ? [...sets, TOLD_APART] : sets) {
     for (const [i, rune] of ranges.entries()) firsts.add(rune + (i % 2))

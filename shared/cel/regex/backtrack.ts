@@ -1,5 +1,5 @@
 import { assertionsAt } from './assertion.ts'
-import { ASSERT, CAPTURE, MATCH, type Program, RUNE, SPLIT } from './program.ts'
+import { ASSERT, CAPTURE, MATCH, type RegexProgram, RUNE, SPLIT } from './program.ts'
 import { includes } from './ranges.ts'
 import type { Slots } from './search.ts'
 import { type Starts, startsOf } from './starts.ts'
@@ -9,7 +9,7 @@ import { runeAt, unitsOf } from './syntax.ts'
 const MAX_PAIRS = 1 << 15
 
 /** True when the text is so short for the program that a Backtracker may look for matches. */
-export function isShort({ ops }: Program, text: string): boolean {
+export function isShort({ ops }: RegexProgram, text: string): boolean {
   return ops.length * (text.length + 1) <= MAX_PAIRS
 }
 
@@ -20,14 +20,14 @@ export function isShort({ ops }: Program, text: string): boolean {
 export class Backtracker {
   /** Instructions looked at. */
   steps = 0
-  readonly #program: Program
+  readonly #program: RegexProgram
   readonly #starts: Starts
   /** A bit for every instruction at every position: it led to no match. */
   #visited = new Uint32Array(0)
   /** Instructions and positions still to be tried; or a slot as -1 - slot with the value that it gets back. */
   readonly #left: number[] = []
 
-  constructor(program: Program) {
+  constructor(program: RegexProgram) {
     this.#program = program
     this.#starts = startsOf(program)
   }

@@ -2,11 +2,11 @@ import { escapedRune } from './escape.ts'
 import { folded } from './fold.ts'
 import { perlClass, posixClass } from './named.ts'
 import { negate, normalise, type Ranges } from './ranges.ts'
-import { BAD_RANGE, type Cursor, refuse } from './syntax.ts'
+import { BAD_RANGE, type PatternCursor, refuse } from './syntax.ts'
 import { property } from './unicode.ts'
 
 /** The runes of a bracket expression, from its `[` on. */
-export function bracketClass(cursor: Cursor, fold: boolean): Ranges {
+export function bracketClass(cursor: PatternCursor, fold: boolean): Ranges {
   const from = cursor.at++
   const negated = cursor.takes('^')
   const pairs: number[] = []
@@ -22,7 +22,7 @@ export function bracketClass(cursor: Cursor, fold: boolean): Ranges {
   return negated ? negate(ranges) : ranges
 }
 
-function addRange(cursor: Cursor, from: number, pairs: number[]): void {
+function addRange(cursor: PatternCursor, from: number, pairs: number[]): void {
   const start = cursor.at
   const low = classRune(cursor, from)
   let high = low
@@ -35,12 +35,12 @@ function addRange(cursor: Cursor, from: number, pairs: number[]): void {
   pairs.push(low, high)
 }
 
-function classRune(cursor: Cursor, from: number): number {
+function classRune(cursor: PatternCursor, from: number): number {
   if (cursor.done) refuse('missing closing ]', cursor.text.slice(from))
   return cursor.sees('\\') ? escapedRune(cursor) : cursor.rune()
 }
 
-function posix(cursor: Cursor, fold: boolean): Ranges | undefined {
+function posix(cursor: PatternCursor, fold: boolean): Ranges | undefined {
   if (!cursor.sees('[:') || cursor.at + 2 > cursor.lastClassEnd) return undefined
   const end = cursor.text.indexOf(':]', cursor.at + 2)
   const from = cursor.at
@@ -49,7 +49,7 @@ function posix(cursor: Cursor, fold: boolean): Ranges | undefined {
 }
 
 /** The runes of `\\d`, `\\pL`, `\\p{Greek}` and their like, which is passed then; undefined when none of them stands next. */
-export function escapedClass(cursor: Cursor, fold: boolean): Ranges | undefined {
+export function escapedClass(cursor: PatternCursor, fold: boolean): Ranges | undefined {
   if (!cursor.sees('\\')) return undefined
   const letter = cursor.text.charAt(cursor.at + 1)
   if (letter === 'p' || letter === 'P') return unicodeClass(cursor, letter === 'P', fold)
@@ -58,7 +58,7 @@ export function escapedClass(cursor: Cursor, fold: boolean): Ranges | undefined 
   return ranges
 }
 
-function unicodeClass(cursor: Cursor, upper: boolean, fold: boolean): Ranges | undefined {
+function unicodeClass(cursor: PatternCursor, upper: boolean, fold: boolean): Ranges | undefined {
   const from = cursor.at
   const name = propertyName(cursor)
   const inverted = name.startsWith('^')
@@ -68,7 +68,7 @@ function unicodeClass(cursor: Cursor, upper: boolean, fold: boolean): Ranges | u
 }
 
 /** The name behind `\\p`, with or without braces. */
-function propertyName(cursor: Cursor): string {
+function propertyName(cursor: PatternCursor): string {
   const from = cursor.at
   cursor.at += 2
   const start = cursor.at

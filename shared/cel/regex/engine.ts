@@ -2,7 +2,7 @@ import type { Regex } from '../types.ts'
 import { Automaton } from './automaton.ts'
 import { Backtracker, isShort } from './backtrack.ts'
 import { parse } from './parse.ts'
-import { compileProgram, type Program } from './program.ts'
+import { compileProgram, type RegexProgram } from './program.ts'
 import { parseReplacement } from './replacement.ts'
 import { Searcher, type Slots } from './search.ts'
 import { refuse, runeAt, TOO_LARGE, unitsOf } from './syntax.ts'
@@ -46,7 +46,7 @@ export function compileRegex(pattern: string): Regex {
 type Finder = Backtracker | Searcher
 
 /** What finds the matches of a text; each is made when it is first needed. */
-function finderOf(program: Program): (text: string) => Finder {
+function finderOf(program: RegexProgram): (text: string) => Finder {
   let backtracker: Backtracker | undefined
   let searcher: Searcher | undefined
   return (text) => {
@@ -59,7 +59,10 @@ function finderOf(program: Program): (text: string) => Finder {
   }
 }
 
-function testOf(program: Program, finder: (text: string) => Finder): (text: string) => boolean {
+function testOf(
+  program: RegexProgram,
+  finder: (text: string) => Finder,
+): (text: string) => boolean {
   const { prefix, isLiteral } = program
   if (isLiteral) return (text) => text.includes(prefix)
   let automaton: Automaton | undefined

@@ -1,13 +1,13 @@
 import { WORD } from './assertion.ts'
 import { includes, MAX_RUNE } from './ranges.ts'
-import { BAD_ESCAPE, type Cursor, refuse } from './syntax.ts'
+import { BAD_ESCAPE, type PatternCursor, refuse } from './syntax.ts'
 
 /** Letters that mean a control character, from U+0007 on; there is no `\\b`. */
 const CONTROLS = 'a tnvfr'
 const HEX = '0123456789abcdef'
 
 /** The rune that an escape means, the backslash included; the cursor is behind it then. */
-export function escapedRune(cursor: Cursor): number {
+export function escapedRune(cursor: PatternCursor): number {
   const from = cursor.at++
   if (cursor.done) refuse('trailing backslash at end of expression', '')
   const rune = cursor.rune()
@@ -27,13 +27,13 @@ function plainEscape(char: string, rune: number): number | undefined {
 }
 
 /** True when the next character is a digit, no higher than the last one that counts. */
-export function seesDigit({ text, at }: Cursor, last = '9'): boolean {
+export function seesDigit({ text, at }: PatternCursor, last = '9'): boolean {
   const char = text.charAt(at)
   return char >= '0' && char <= last
 }
 
 /** Up to three digits, the first of them read. */
-function octal(cursor: Cursor, first: number): number {
+function octal(cursor: PatternCursor, first: number): number {
   let value = first - 48
   for (let i = 0; i < 2 && seesDigit(cursor, '7'); i++) {
     value = value * 8 + cursor.rune() - 48
@@ -41,7 +41,7 @@ function octal(cursor: Cursor, first: number): number {
   return value
 }
 
-function hex(cursor: Cursor): number | undefined {
+function hex(cursor: PatternCursor): number | undefined {
   if (cursor.done) return undefined
   if (cursor.takes('{')) return longHex(cursor)
   const high = hexDigit(cursor)
@@ -49,7 +49,7 @@ function hex(cursor: Cursor): number | undefined {
   return high < 0 || low < 0 ? undefined : high * 16 + low
 }
 
-function longHex(cursor: Cursor): number | undefined {
+function longHex(cursor: PatternCursor): number | undefined {
   let value: number | undefined
   while (!cursor.done) {
     if (cursor.takes('}')) return value
@@ -60,6 +60,6 @@ function longHex(cursor: Cursor): number | undefined {
   return undefined
 }
 
-function hexDigit(cursor: Cursor): number {
+function hexDigit(cursor: PatternCursor): number {
   return HEX.indexOf(String.fromCodePoint(cursor.rune()).toLowerCase())
 }

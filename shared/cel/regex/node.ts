@@ -3,16 +3,16 @@ import { normalise, type Ranges } from './ranges.ts'
 import { refuse, TOO_LARGE } from './syntax.ts'
 
 /** A parsed pattern. `runes` are the characters of a literal, the ranges of a class. */
-export type Node = Measure &
+export type RegexNode = Measure &
   (
     | { op: 'literal'; runes: number[]; fold: boolean }
     | { op: 'class'; runes: Ranges }
     | { op: 'assert'; bits: number }
-    | { op: 'capture'; group: number; sub: Node }
+    | { op: 'capture'; group: number; sub: RegexNode }
     // No `max` is -1.
-    | { op: 'repeat'; sub: Node; min: number; max: number; lazy: boolean }
-    | { op: 'concat'; subs: readonly Node[] }
-    | { op: 'alternate'; subs: readonly Node[] }
+    | { op: 'repeat'; sub: RegexNode; min: number; max: number; lazy: boolean }
+    | { op: 'concat'; subs: readonly RegexNode[] }
+    | { op: 'alternate'; subs: readonly RegexNode[] }
   )
 
 interface Measure {
@@ -42,7 +42,7 @@ export class NodeFactory {
     this.#pattern = pattern
   }
 
-  literal(runes: number[], fold: boolean): Node {
+  literal(runes: number[], fold: boolean): RegexNode {
     return this.#measured({
       op: 'literal',
       runes,
@@ -53,17 +53,17 @@ export class NodeFactory {
     })
   }
 
-  class(runes: Ranges): Node {
+  class(runes: Ranges): RegexNode {
     if (runes.length === 2 && runes[0] === runes[1]) return this.literal([runes[0] ?? 0], false)
     this.#classNumbers += runes.length
     return this.#measured({ op: 'class', runes, height: 1, size: 1, nullable: false })
   }
 
-  assert(bits: number): Node {
+  assert(bits: number): RegexNode {
     return { op: 'assert', bits, height: 1, size: 1, nullable: true }
   }
 
-  capture(group: number, sub: Node): Node {
+  capture(group: number, sub: RegexNode): RegexNode {
     const { height, size, nullable } = sub
     return this.#measured({
       op: 'capture',
@@ -75,7 +75,7 @@ export class NodeFactory {
     })
   }
 
-  repeat(sub: Node, min: number, max: number, lazy: boolean): Node {
+  repeat(sub: RegexNode, min: number, max: number, lazy: boolean): RegexNode {
     const height = sub.height + 1
     const nullable = min === 0 || sub.nullable
     const copies = max < 0 ? Math.max(min, 1) : max
@@ -84,9 +84,9 @@ export class NodeFactory {
   }
 
   /** One after the other: literals beside each other are joined. */
-  concat(nodes: readonly Node[]): Node {
-    const joined: Node[] = []
-    let last: Node | undefined
+  concat(nodes: readonly RegexNode[]): RegexNode {
+    const joined: RegexNode[] = []
+    let last: RegexNode | undefined
     for (const node of nodes) {
       if (node.op === 'literal' && last?.op === 'literal' && last.fold === node.fold) {
         for (const rune of node.runes) last.runes.push(rune)
@@ -100,9 +100,9 @@ export class NodeFactory {
   }
 
   /** One or the other, the first that matches. Single characters beside each other become a class. */
-  alternate(nodes: readonly Node[]): Node {
-    const joined: Node[] = []
-    let run: Node[] = []
+  alternate(nodes: readonly RegexNode[]): RegexNode {
+    const joined: RegexNode[] = []
+    let run: RegexNode[] = []
     const end = () => {
       if (run.length < 2) joined.push(...run)
       else joined.push(this.class(normalise(run.flatMap((one) => singleOf(one) ?? []))))
@@ -121,11 +121,11 @@ export class NodeFactory {
   }
 
   /** Parts that are of the same kind are taken apart, and the measures are those of the whole. */
-  #many(op: 'concat' | 'alternate', nodes: readonly Node[]): Node {
+  #many(op: 'concat' | 'alternate', nodes: readonly RegexNode[]): RegexNode {
     const [only] = nodes
     if (only !== undefined && nodes.length === 1) return this.#measured(only)
     const isConcat = op === 'concat'
-    const subs: Node[] = []
+    const subs: RegexNode[] = []
     let height = 1
     let size = isConcat ? 0 : nodes.length - 1
     let nullable = isConcat
@@ -140,7 +140,7 @@ export class NodeFactory {
     return this.#measured({ op, subs, height, size: Math.max(1, size), nullable })
   }
 
-  #measured(node: Node): Node {
+  #measured(node: RegexNode): RegexNode {
     if (node.size > MAX_SIZE || this.#classNumbers > MAX_CLASS_NUMBERS) {
       refuse(TOO_LARGE, this.#pattern)
     }
@@ -150,7 +150,7 @@ export class NodeFactory {
 }
 
 /** What a node matches that always takes one character; undefined for any other. */
-function singleOf(node: Node): Ranges | undefined {
+function singleOf(node: RegexNode): Ranges | undefined {
   if (node.op === 'class') return node.runes
   if (node.op !== 'literal' || node.runes.length !== 1) return undefined
   const rune = node.runes[0] ?? 0
@@ -158,7 +158,7 @@ function singleOf(node: Node): Ranges | undefined {
 }
 
 /** True when the repetition, with those inside it, asks for no more copies of anything than Go allows. */
-export function isBearable(node: Node, copies = MAX_COPIES): boolean {
+export function isBearable(node: RegexNode, copies = MAX_COPIES): boolean {
   let left = copies
   if (node.op === 'repeat') {
     if (node.max === 0) return true

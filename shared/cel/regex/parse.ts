@@ -1,13 +1,13 @@
 import * as assertion from './assertion.ts'
 import { bracketClass, escapedClass } from './class.ts'
 import { escapedRune, seesDigit } from './escape.ts'
-import { isBearable, type Node, NodeFactory } from './node.ts'
+import { isBearable, NodeFactory, type RegexNode } from './node.ts'
 import { includes, MAX_RUNE } from './ranges.ts'
-import { BAD_COUNT, BAD_NAME, Cursor, refuse, runeAt } from './syntax.ts'
+import { BAD_COUNT, BAD_NAME, PatternCursor, refuse, runeAt } from './syntax.ts'
 
 /** A pattern as its tree. */
 export interface Parsed {
-  node: Node
+  node: RegexNode
   /** Number of capturing groups, those of parts that never match included. */
   groups: number
 }
@@ -25,8 +25,8 @@ interface Open {
   group: number
   /** The flags outside. */
   flags: number
-  alternatives: Node[]
-  sequence: Node[]
+  alternatives: RegexNode[]
+  sequence: RegexNode[]
 }
 
 const ANY_IN_LINE = [0, 9, 11, MAX_RUNE]
@@ -37,7 +37,7 @@ export function parse(pattern: string): Parsed {
   return new Parser(pattern).parse()
 }
 
-class Parser extends Cursor {
+class Parser extends PatternCursor {
   readonly #make: NodeFactory
   readonly #outer: Open[] = []
   #flags = 0
@@ -88,7 +88,7 @@ class Parser extends Cursor {
     return (this.#flags & FOLD) !== 0
   }
 
-  #push(node: Node): void {
+  #push(node: RegexNode): void {
     this.#open.sequence.push(node)
   }
 
@@ -105,7 +105,7 @@ class Parser extends Cursor {
     this.#open.sequence = []
   }
 
-  #closed(): Node {
+  #closed(): RegexNode {
     this.#bar()
     return this.#make.alternate(this.#open.alternatives)
   }
@@ -237,7 +237,7 @@ const OPERATORS: Readonly<Record<string, readonly [min: number, max: number]>> =
 }
 
 /** A decimal number without leading zeros; undefined when there is none. What is far too large is more than anything allowed. */
-function count(cursor: Cursor): number | undefined {
+function count(cursor: PatternCursor): number | undefined {
   const from = cursor.at
   while (seesDigit(cursor)) cursor.at++
   const digits = cursor.since(from)

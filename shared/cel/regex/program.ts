@@ -1,6 +1,6 @@
 import { BEGIN_TEXT } from './assertion.ts'
 import { foldings } from './fold.ts'
-import type { Node } from './node.ts'
+import type { RegexNode } from './node.ts'
 import { includes, type Ranges } from './ranges.ts'
 
 /** What an instruction does. The first four go on without taking a character. */
@@ -12,7 +12,7 @@ export const RUNE = 4
 export const SET = 5
 
 /** A pattern as instructions for the machines, in three columns. */
-export interface Program {
+export interface RegexProgram {
   readonly ops: readonly number[]
   /** The next instruction; of a SPLIT the preferred one. */
   readonly outs: readonly number[]
@@ -32,13 +32,13 @@ export interface Program {
 }
 
 /** True when the instruction, a RUNE or SET, takes the character. */
-export function takes({ ops, args, sets }: Program, pc: number, rune: number): boolean {
+export function takes({ ops, args, sets }: RegexProgram, pc: number, rune: number): boolean {
   const arg = args[pc] ?? 0
   return ops[pc] === RUNE ? arg === rune : includes(sets[arg] ?? [], rune)
 }
 
 /** The program of a tree; every part is emitted after what follows it, so that it knows where to go on. */
-export function compileProgram(node: Node, groups: number): Program {
+export function compileProgram(node: RegexNode, groups: number): RegexProgram {
   const emitter = new Emitter()
   const start = emitter.emit(node, emitter.add(MATCH, 0, 0))
   const { ops, outs, args, sets } = emitter
@@ -71,7 +71,7 @@ class Emitter {
   }
 
   /** Adds the instructions of a node that go on at `next`; says where they begin. */
-  emit(node: Node, next: number): number {
+  emit(node: RegexNode, next: number): number {
     let at = next
     switch (node.op) {
       case 'literal':
@@ -116,7 +116,7 @@ class Emitter {
   }
 
   /** x{2,5} as xx(x(x(x)?)?)?, x{2,} as xx+. */
-  #repeat({ sub, min, max, lazy }: Node & { op: 'repeat' }, next: number): number {
+  #repeat({ sub, min, max, lazy }: RegexNode & { op: 'repeat' }, next: number): number {
     let at = next
     let copies = min
     if (max < 0) {
@@ -133,7 +133,7 @@ class Emitter {
    * x+ or, when it is optional, x*. What can match nothing is repeated as (x+)? then: going in at the split would prefer another match
    * than the one a backtracking search finds first.
    */
-  #loop(sub: Node, optional: boolean, lazy: boolean, next: number): number {
+  #loop(sub: RegexNode, optional: boolean, lazy: boolean, next: number): number {
     const split = this.add(SPLIT, next, next)
     const body = this.emit(sub, split)
     const way = lazy ? this.args : this.outs

@@ -1,5 +1,5 @@
 import { assertionsAt, NONE } from './assertion.ts'
-import { ASSERT, CAPTURE, MATCH, type Program, SPLIT, takes } from './program.ts'
+import { ASSERT, CAPTURE, MATCH, type RegexProgram, SPLIT, takes } from './program.ts'
 import { grown } from './ranges.ts'
 import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
@@ -24,7 +24,7 @@ const FIRST_THREADS = 16
 export class Searcher {
   /** Instructions looked at. */
   steps = 0
-  readonly #program: Program
+  readonly #program: RegexProgram
   readonly #starts: Starts
   /** By instruction: the last round in which it was reached. */
   readonly #marks: Int32Array
@@ -36,7 +36,7 @@ export class Searcher {
   /** The slots of the way that is being followed. */
   readonly #way: Int32Array
 
-  constructor(program: Program) {
+  constructor(program: RegexProgram) {
     this.#program = program
     this.#starts = startsOf(program)
     const size = program.ops.length

@@ -1,10 +1,10 @@
-import { MATCH, type Program, RUNE, SET, SPLIT } from './program.ts'
+import { MATCH, type RegexProgram, RUNE, SET, SPLIT } from './program.ts'
 
 /** Says where in a text a match may begin: the first such position at or behind another; -1 when there is none. */
 export type Starts = (text: string, at: number) => number
 
 /** Tells by the beginning of a program where its matches may begin. */
-export function startsOf(program: Program): Starts {
+export function startsOf(program: RegexProgram): Starts {
   const { prefix } = program
   if (prefix !== '') return (text, at) => text.indexOf(prefix, at)
   const ascii = firstCharacters(program)
@@ -19,7 +19,7 @@ export function startsOf(program: Program): Starts {
 }
 
 /** By ASCII character: 1 when a match may begin with it. Undefined when one may begin with nothing. */
-function firstCharacters({ ops, outs, args, sets, start }: Program): Uint8Array | undefined {
+function firstCharacters({ ops, outs, args, sets, start }: RegexProgram): Uint8Array | undefined {
   const ascii = new Uint8Array(128)
   const reached = new Set([start])
   for (const pc of reached) {

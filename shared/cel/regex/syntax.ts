@@ -25,7 +25,7 @@ export function unitsOf(rune: number): number {
 }
 
 /** Where a parser stands in its pattern. */
-export class Cursor {
+export class PatternCursor {
   at = 0
   readonly text: string
   /** Where the last name of a class ends: beyond, nobody need look for one. */

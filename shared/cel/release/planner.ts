@@ -2,7 +2,7 @@ import type { CallNode, FoldNode, Node } from '../ast.ts'
 import type { Attribute, Step } from '../run/attribute.ts'
 import { isAlternative } from '../run/call.ts'
 import { compare } from '../run/equality.ts'
-import { type Planned, stepOf } from '../run/plan/node.ts'
+import { type PlanNode, stepOf } from '../run/plan/node.ts'
 import { Planner } from '../run/plan/planner.ts'
 import { CelError, type CelResult, isDouble, toNumber } from '../values.ts'
 
@@ -24,9 +24,9 @@ interface Operand {
 export class ShortCircuitPlanner extends Planner {
   protected override readonly endsAtErrors = true
   /** What stands for the operands of the nodes that are being planned. */
-  readonly #standIns = new Map<Node, Planned>()
+  readonly #standIns = new Map<Node, PlanNode>()
 
-  override plan(node: Node): Planned {
+  override plan(node: Node): PlanNode {
     const standIn = this.#standIns.get(node)
     if (standIn !== undefined) return standIn
     const planned = this.#node(node)
@@ -36,7 +36,7 @@ export class ShortCircuitPlanner extends Planner {
     return planned.test ? { ...planned, own: 1 } : planned
   }
 
-  #node(node: Node): Planned {
+  #node(node: Node): PlanNode {
     switch (node.k) {
       case 'call':
         return this.#call(node)
@@ -61,7 +61,7 @@ export class ShortCircuitPlanner extends Planner {
     }
   }
 
-  #call(node: CallNode): Planned {
+  #call(node: CallNode): PlanNode {
     const { fn, target, args } = node
     if (UNCHANGED.has(fn) || isAlternative(fn)) return super.plan(node)
     const wrap = EQUALITIES.has(fn) ? equality : ORDERINGS.has(fn) ? ordering : untilError
@@ -69,7 +69,7 @@ export class ShortCircuitPlanner extends Planner {
   }
 
   /** Whatever is empty is a range without elements, texts and bytes too. */
-  #fold(node: FoldNode): Planned {
+  #fold(node: FoldNode): PlanNode {
     const range = stepOf(this.plan(node.range), this.presenceCost)
     const step: Step = (frame) => {
       const value = range(frame)
@@ -78,9 +78,9 @@ export class ShortCircuitPlanner extends Planner {
     return this.#with(node, [[node.range, { kind: 'step', step }]])
   }
 
-  #after(node: Node, parts: readonly Node[], wrap: typeof untilError): Planned {
+  #after(node: Node, parts: readonly Node[], wrap: typeof untilError): PlanNode {
     const operands: Operand[] = []
-    const standIns = parts.map((part): [Node, Planned] => {
+    const standIns = parts.map((part): [Node, PlanNode] => {
       const planned = this.plan(part)
       const slot = this.slots++
       operands.push({ step: stepOf(planned, this.presenceCost), slot })
@@ -92,7 +92,7 @@ export class ShortCircuitPlanner extends Planner {
     return whole.kind === 'step' ? { kind: 'step', step: wrap(operands, whole.step) } : whole
   }
 
-  #with(node: Node, standIns: readonly [Node, Planned][]): Planned {
+  #with(node: Node, standIns: readonly [Node, PlanNode][]): PlanNode {
     for (const [part, standIn] of standIns) this.#standIns.set(part, standIn)
     const planned = super.plan(node)
     for (const [part] of standIns) this.#standIns.delete(part)

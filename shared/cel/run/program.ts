@@ -4,7 +4,7 @@ import type { Step } from './attribute.ts'
 import { type Activation, BudgetStop, begin, type EvaluateOptions, Frame, Stop } from './frame.ts'
 
 /** The result of a program with its value still a CEL value; `toJson` turns it into JSON. */
-export type Outcome =
+export type RunResult =
   | { kind: 'value'; value: CelValue; cost: number }
   | { kind: 'error'; message: string; code: 'evaluation' | 'cost' | 'pending'; cost: number }
 
@@ -21,7 +21,7 @@ export class Program {
   }
 
   /** The value or error of one run, with its exact cost. Never throws. An error after a pending host call is `pending`. */
-  evaluate(activation: Activation, options: EvaluateOptions = {}): Outcome & Evaluation {
+  evaluate(activation: Activation, options: EvaluateOptions = {}): RunResult & Evaluation {
     const frame = new Frame(activation, this.#slots, options)
     const outcome = this.#run(frame)
     if (options.budget !== undefined) options.budget.spent += outcome.cost
@@ -29,7 +29,7 @@ export class Program {
   }
 
   /** The same for a variable of another run: what it spends and whether anything was pending goes to that run. */
-  evaluateFor(parent: Frame, activation: Activation): Outcome & { pending: boolean } {
+  evaluateFor(parent: Frame, activation: Activation): RunResult & { pending: boolean } {
     const { limit: _, ...options } = parent.options
     const frame = new Frame(activation, this.#slots, options)
     const outcome = this.#run(frame, true)
@@ -37,7 +37,7 @@ export class Program {
     return { ...outcome, pending: frame.pending }
   }
 
-  #run(frame: Frame, nested = false): Outcome {
+  #run(frame: Frame, nested = false): RunResult {
     const outer = begin(frame)
     try {
       const value = this.#step(frame)
@@ -56,7 +56,7 @@ export class Program {
 }
 
 /** A run that ended from inside. Whatever else was thrown (a text past the engine's limit) is a fault of the evaluation too. */
-function stopped(thrown: unknown, cost: number): Outcome {
+function stopped(thrown: unknown, cost: number): RunResult {
   if (thrown instanceof Stop) {
     return { kind: 'error', message: thrown.message, code: thrown.code, cost }
   }

@@ -1,11 +1,11 @@
 import { isKept } from '../../admission/owner.ts'
-import type { AdmissionRequest, JsonObject, UserInfo } from '../../admission/types.ts'
+import type { AdmissionRequest, UserInfo } from '../../admission/types.ts'
 import { podTemplateOf } from '../../image/extract.ts'
-import { getOwn, isJsonObject } from '../../json.ts'
+import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import { exceptionsByMaker, mayTrustControllers } from '../../policy/makers.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type Subject, subjectOf } from '../../policy/subject.ts'
+import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
 import type { Inquiry } from '../facts/inquiry.ts'
 import { learnNamespace } from '../facts/namespace.ts'
@@ -18,7 +18,7 @@ import type { EngineCall } from '../types.ts'
  */
 export async function withoutJudgedPods(
   policies: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   call: EngineCall,
   isolate: Isolate,
   inquiry: Inquiry,
@@ -36,13 +36,13 @@ export async function withoutJudgedPods(
 /** Keys of the policies that judge the creation of this Pod, and make no allowance for who makes it. */
 async function judgingPod(
   pod: AdmissionRequest | undefined,
-  before: Subject,
+  before: RequestView,
   call: EngineCall,
   { select, options }: Isolate,
   inquiry: Inquiry,
 ): Promise<ReadonlySet<string>> {
   if (pod === undefined) return new Set()
-  const subject = subjectOf(pod, before)
+  const subject = viewOf(pod, before)
   const selected = await select(pod, call)
   await learnNamespace(selected, subject, inquiry, 'match')
   const matching = selected.filter((each) => {

@@ -1,7 +1,7 @@
 import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
+import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
-import { type Subject, subjectOf } from '../../policy/subject.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { mayBringUnlisted } from '../../policy/update/unlisted-images.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
@@ -24,7 +24,7 @@ export interface StandingOptions {
  */
 export async function markStanding(
   findings: readonly Finding[],
-  subject: Subject,
+  subject: RequestView,
   options: StandingOptions,
 ): Promise<Finding[]> {
   if (subject.update === undefined) return [...findings]
@@ -48,7 +48,7 @@ export async function markStanding(
 function stands(
   old: Finding,
   found: Finding,
-  subject: Subject,
+  subject: RequestView,
   { inquiry: { isInDoubt }, ledger }: StandingOptions,
 ): boolean {
   // A failure that names an image is one for want of evidence: that is a breach only where somebody looked and could tell.
@@ -64,13 +64,10 @@ function stands(
 /** What the policies find of the object as it was; nothing where they were not about it. */
 async function judgeBefore(
   policies: readonly PreparedPolicy[],
-  unchanged: Subject,
+  unchanged: RequestView,
   { ledger, inquiry, now, counting }: StandingOptions,
 ): Promise<Map<PreparedPolicy, Finding>> {
-  const created = subjectOf(
-    { ...unchanged.request, operation: 'CREATE', oldObject: null },
-    unchanged,
-  )
+  const created = viewOf({ ...unchanged.request, operation: 'CREATE', oldObject: null }, unchanged)
   const applied = policies
     .filter(({ policy }) => matchesObject(policy.matchConstraints.objectSelector, created.request))
     .map((each) => applyConditions([each], askedOf(each, created, unchanged), now, counting))
@@ -88,7 +85,11 @@ async function judgeBefore(
  * Whether a policy was about an object is asked as on its creation: conditions often let pass what an update leaves alone. Those that cannot
  * do without an old object are asked about an update that changes nothing.
  */
-function askedOf(prepared: PreparedPolicy, created: Subject, unchanged: Subject): Subject {
+function askedOf(
+  prepared: PreparedPolicy,
+  created: RequestView,
+  unchanged: RequestView,
+): RequestView {
   return matchConditions(prepared, created).status === 'error' ? unchanged : created
 }
 

@@ -1,6 +1,6 @@
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type Subject, subjectOf } from '../../policy/subject.ts'
+import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
 import type { Isolate } from '../isolate.ts'
 import { imagesToPin } from '../pinning.ts'
@@ -12,13 +12,13 @@ import type { EngineCall } from '../types.ts'
  * policy that pins in such objects. Conditions and exceptions are not asked: an object that they newly leave out must not restart for that.
  */
 export async function keepDigests(
-  subject: Subject,
+  subject: RequestView,
   call: EngineCall,
   isolate: Isolate,
 ): Promise<JsonPatchOperation[]> {
   const unpinned = subject.update?.images.unpinned ?? []
   if (unpinned.length === 0) return []
-  const created = subjectOf({ ...subject.request, operation: 'CREATE', oldObject: null }, subject)
+  const created = viewOf({ ...subject.request, operation: 'CREATE', oldObject: null }, subject)
   const wanted = new Set<string>()
   for (const each of [subject, created]) {
     const policies = await ofAllWebhooks(each.request, call, isolate)
@@ -31,7 +31,7 @@ export async function keepDigests(
 
 /** True for an UPDATE in which no policy of the cluster finds a new image. */
 export async function isAtRest(
-  subject: Subject,
+  subject: RequestView,
   call: EngineCall,
   isolate: Isolate,
 ): Promise<boolean> {

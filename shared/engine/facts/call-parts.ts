@@ -58,7 +58,7 @@ export function unknownOf(
 }
 
 /** An attestor as a call names it: by its name, with its texts where it has expressions. */
-export interface Named {
+export interface AttestorArgument {
   attestor: string
   texts?: readonly string[]
 }
@@ -67,7 +67,7 @@ export interface Named {
 export function attestorsOf(
   policy: CompiledPolicy,
   list: JsonValue | undefined,
-): Named[] | undefined {
+): AttestorArgument[] | undefined {
   if (!Array.isArray(list)) return undefined
   const named = list.flatMap((each) => attestorOf(policy, each)?.named ?? [])
   return named.length === list.length ? named : undefined
@@ -77,7 +77,7 @@ export function attestorsOf(
 export function attestorOf(
   { attestors }: CompiledPolicy,
   each: JsonValue,
-): { known: PolicyAttestor; named: Named } | undefined {
+): { known: PolicyAttestor; named: AttestorArgument } | undefined {
   const [attestor, ...texts] = Array.isArray(each) ? each : [each]
   const known = attestors.find(({ name }) => name === attestor)
   const strings = texts.filter((text) => typeof text === 'string')

@@ -1,5 +1,5 @@
 import { SILENCE_MS } from '../../limits.ts'
-import type { NamespaceState } from '../../policy/subject.ts'
+import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { SilentHost } from '../../registry/silence.ts'
 import type { ResolvedImage } from '../../registry/types.ts'

@@ -5,13 +5,13 @@ import type { FactSet } from '../../outcome/facts.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import {
   type About,
+  type AttestorArgument,
   attestorsOf,
   type Found,
   failure,
   isGood,
   isUncovered,
   keyOf,
-  type Named,
   passKey,
   TOO_MANY,
   uncovered,
@@ -21,7 +21,13 @@ import {
 } from './call-parts.ts'
 import { describe } from './inconclusive.ts'
 import type { RareCalls } from './rare-calls.ts'
-import { type Asked, type Learned, type Material, type Settled, SettledCalls } from './settled.ts'
+import {
+  type Asked,
+  type AttestorInputs,
+  type Learned,
+  type Settled,
+  SettledCalls,
+} from './settled.ts'
 import type { Bound, Pass, Question } from './types.ts'
 
 /** How a ledger answers what is not known yet. */
@@ -34,7 +40,7 @@ export interface LedgerOptions {
 export class CallLedger {
   readonly #settled = new SettledCalls()
   /** By the texts in JSON. */
-  readonly #materials = new Map<string, Material>()
+  readonly #materials = new Map<string, AttestorInputs>()
   readonly #pending = new Map<string, Question>()
   readonly #attempted = new Set<string>()
   readonly #verified = new Set<string>()
@@ -136,7 +142,7 @@ export class CallLedger {
   }
 
   /** What texts are known by takes a moment to find out. */
-  #identify({ attestor, texts }: Named): Who | 'pending' | 'too many' {
+  #identify({ attestor, texts }: AttestorArgument): Who | 'pending' | 'too many' {
     if (texts === undefined) return { attestor }
     const json = JSON.stringify(texts)
     const material = this.#materials.get(json)

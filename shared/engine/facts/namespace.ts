@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
+import type { RequestView } from '../../policy/request-view.ts'
 import { matchesNamespace } from '../../policy/selector.ts'
-import type { Subject } from '../../policy/subject.ts'
 import type { Inquiry } from './inquiry.ts'
 
 /**
@@ -10,7 +10,7 @@ import type { Inquiry } from './inquiry.ts'
  */
 export async function learnNamespace(
   policies: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
   inquiry: Inquiry,
   when: 'match' | 'evaluation',
 ): Promise<void> {

@@ -3,7 +3,7 @@ import type { Cache } from '../../cache.ts'
 import type { CompiledPolicy, UnresolvedAttestor } from '../../policy/types.ts'
 import { resolveAttestor } from '../../signature/resolve.ts'
 import type { Attestor } from '../../signature/types.ts'
-import type { Material } from './settled.ts'
+import type { AttestorInputs } from './settled.ts'
 
 /** What texts are known by: SHA-256 hex of their list in JSON, so that no two lists run together. */
 export async function hashOfTexts(texts: readonly string[]): Promise<string> {
@@ -17,7 +17,7 @@ export async function hashOfTexts(texts: readonly string[]): Promise<string> {
 export async function resolved(
   { hash }: CompiledPolicy,
   { name, draft, expressions }: UnresolvedAttestor,
-  material: Material,
+  material: AttestorInputs,
   cache: Cache<Attestor>,
 ): Promise<Attestor> {
   const id = JSON.stringify([hash, name, material.hash])

@@ -15,7 +15,7 @@ export type Settled =
   | { status: 'unusable'; error: AdmissionError }
 
 /** Texts that expressions gave an attestor in this request, and what they are known by. */
-export interface Material {
+export interface AttestorInputs {
   texts: readonly string[]
   /** SHA-256 hex of the list in JSON, in which no two lists are the same. */
   hash: string
@@ -27,7 +27,7 @@ export interface Asked {
   image: string
   attestor: string
   /** Exactly for an attestor with expressions. */
-  material?: Material
+  material?: AttestorInputs
   attestation?: string
 }
 

@@ -47,7 +47,7 @@ export async function compileExpressions(
   spec: unknown,
   path: Path,
   faults: Faults,
-  options: CompileOptions = {},
+  options: ExpressionOptions = {},
 ): Promise<Map<string, CheckedExpression>> {
   const checked = new Map<string, CheckedExpression>()
   const environments = new Environments(options)
@@ -88,7 +88,7 @@ const CIRCULAR =
   'what an attestor is may not depend on attestors, neither here nor in a variable that this reads'
 
 /** What the policy as a whole says about its expressions. */
-export interface CompileOptions {
+export interface ExpressionOptions {
   /** Evaluation mode JSON: the policy is about files. */
   isJson?: boolean
   /** A namespaced policy. */
@@ -119,11 +119,11 @@ function addForbidden(
 
 /** The environments of one policy; that of the variables grows with every variable. */
 class Environments {
-  readonly #options: CompileOptions
+  readonly #options: ExpressionOptions
   readonly #variables = new Map<string, TypeName>()
   #policy: Environment | undefined
 
-  constructor(options: CompileOptions) {
+  constructor(options: ExpressionOptions) {
     this.#options = options
   }
 

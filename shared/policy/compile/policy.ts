@@ -14,7 +14,7 @@ import { addAttestorNotes } from './attestor-notes.ts'
 import { type AttestorContext, attestorsOf, policyHash } from './attestors.ts'
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
-import { type CompileOptions, compileExpressions } from './expressions.ts'
+import { compileExpressions, type ExpressionOptions } from './expressions.ts'
 import { addAutogenNotes, addNotes, addWholeObjectNotes } from './notes.ts'
 
 /** Upstream's word on `http.*`, which names its own switch. */
@@ -88,7 +88,7 @@ function compileOptionsFor(
   value: unknown,
   kind: PolicyKind,
   { httpInNamespacedPolicies = false }: LoadOptions,
-): CompileOptions {
+): ExpressionOptions {
   const isNamespaced = kind !== 'ImageValidatingPolicy'
   const isRestricted = isNamespaced && !httpInNamespacedPolicies
   return {
@@ -106,7 +106,7 @@ interface Builder {
   specPath: Path
   shared: Annotated
   options: LoadOptions
-  compileOptions: CompileOptions
+  compileOptions: ExpressionOptions
   faults: Faults
 }
 

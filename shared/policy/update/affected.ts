@@ -4,7 +4,7 @@ import { equals } from '../../cel/run/equality.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import type { PreparedPolicy } from '../prepare.ts'
-import type { Subject } from '../subject.ts'
+import type { RequestView } from '../request-view.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** Fields from the object down; the object itself has none. */
@@ -20,12 +20,12 @@ interface Reads {
 }
 
 /** False for an UPDATE that leaves everything alone that the policy reads of the object: nobody has to be asked. */
-export function isAffected(prepared: PreparedPolicy, subject: Subject): boolean {
+export function isAffected(prepared: PreparedPolicy, subject: RequestView): boolean {
   return changesVerdict(prepared, subject) || changes(readsOf(prepared).matching, subject)
 }
 
 /** False where a policy that is about the old and the new object says the same of both, whatever registries would answer. */
-export function changesVerdict(prepared: PreparedPolicy, subject: Subject): boolean {
+export function changesVerdict(prepared: PreparedPolicy, subject: RequestView): boolean {
   const [before, after] = [subject.update?.unchanged.extraction, subject.extraction]
   if (before?.status !== 'ok' || after.status !== 'ok') return true
   if (JSON.stringify(before.found.map) !== JSON.stringify(after.found.map)) return true
@@ -33,11 +33,11 @@ export function changesVerdict(prepared: PreparedPolicy, subject: Subject): bool
 }
 
 /** False where the policy's own extractors read nothing that an UPDATE changes. */
-export function changesExtracted(prepared: PreparedPolicy, subject: Subject): boolean {
+export function changesExtracted(prepared: PreparedPolicy, subject: RequestView): boolean {
   return changes(readsOf(prepared).extracting, subject)
 }
 
-function changes(paths: readonly Path[], { request }: Subject): boolean {
+function changes(paths: readonly Path[], { request }: RequestView): boolean {
   return paths.some(
     (path) => !equals(valueAt(request.oldObject, path), valueAt(request.object, path)),
   )

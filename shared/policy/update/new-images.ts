@@ -1,6 +1,6 @@
 import { imagesOf, remember } from '../images.ts'
 import type { PreparedPolicy } from '../prepare.ts'
-import type { Subject } from '../subject.ts'
+import type { RequestView } from '../request-view.ts'
 
 /**
  * True when a request brings in an image: then all of its images are judged as on creation. An UPDATE does so where a container has
@@ -8,7 +8,7 @@ import type { Subject } from '../subject.ts'
  */
 export async function bringsImages(
   policies: readonly PreparedPolicy[],
-  subject: Subject,
+  subject: RequestView,
 ): Promise<boolean> {
   const { update } = subject
   if (update === undefined || update.images.added.size > 0) return true
@@ -21,7 +21,7 @@ export async function bringsImages(
 }
 
 /** True for an image that was not there before the request. */
-export function isNewImage(prepared: PreparedPolicy, subject: Subject, image: string): boolean {
+export function isNewImage(prepared: PreparedPolicy, subject: RequestView, image: string): boolean {
   const { update } = subject
   if (update === undefined || update.images.added.has(image)) return true
   return extracted(prepared, subject)?.has(image) ?? true
@@ -30,7 +30,10 @@ export function isNewImage(prepared: PreparedPolicy, subject: Subject, image: st
 const NONE: ReadonlySet<string> = new Set()
 
 /** What the policy's own extractors find and did not find before; undefined where they fail. */
-function extracted(prepared: PreparedPolicy, subject: Subject): ReadonlySet<string> | undefined {
+function extracted(
+  prepared: PreparedPolicy,
+  subject: RequestView,
+): ReadonlySet<string> | undefined {
   const { extractors } = prepared
   if (extractors.length === 0) return NONE
   return remember(prepared, subject, 'new images', () => {

@@ -3,15 +3,15 @@ import { evaluate } from '../evaluate.ts'
 import { COUNTS } from '../image-library.ts'
 import { imagesOf } from '../images.ts'
 import type { PreparedPolicy } from '../prepare.ts'
-import type { Subject } from '../subject.ts'
+import type { RequestView } from '../request-view.ts'
 import { changesVerdict } from './affected.ts'
 import { addedTo } from './new-images.ts'
 
 /** True where an UPDATE may bring in an image that no extractor lists, as in `verifyImageSignatures(object.spec.image, …)`. */
 export function mayBringUnlisted(
   prepared: PreparedPolicy,
-  subject: Subject,
-  unchanged: Subject,
+  subject: RequestView,
+  unchanged: RequestView,
 ): boolean {
   if (prepared.policy.attestors.length === 0 || !changesVerdict(prepared, subject)) return false
   const listed = imagesOf(prepared, subject)
@@ -22,7 +22,7 @@ export function mayBringUnlisted(
 }
 
 /** The images that validations ask about while they get no answer. Each runs alone, since one that fails hides those behind it. */
-function askedAbout(prepared: PreparedPolicy, subject: Subject): string[] {
+function askedAbout(prepared: PreparedPolicy, subject: RequestView): string[] {
   const images: string[] = []
   const host: Host = ({ name, args: [image] }) => {
     if (COUNTS.has(name) && typeof image === 'string') images.push(image)

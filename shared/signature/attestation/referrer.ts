@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import { MAX_ATTESTED_REFERRERS, MAX_BLOB_BYTES } from '../../limits.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
-import { type Checked, examineLayout, type Layout } from '../layouts/examine.ts'
+import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/examine.ts'
 import { notaryLayout } from '../notary/image.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { AttestationVerification, NotaryAttestor, VerifiedPayload } from '../types.ts'
@@ -107,7 +107,7 @@ async function findReferrers(
 }
 
 /** What the signatures of one referrer say about it. Throws when they could not be read. */
-function toChecked(found: Awaited<ReturnType<typeof examineLayout>>): Checked {
+function toChecked(found: Awaited<ReturnType<typeof examineLayout>>): SignatureVerdict {
   const { signer, candidates, fault, omitted } = found
   const details = candidates.map(({ detail }) => detail)
   if (signer !== undefined) return { kind: 'yes', signer, detail: details.at(-1) ?? '' }

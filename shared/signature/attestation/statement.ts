@@ -1,6 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
 import type { RegistrySession } from '../../registry/types.ts'
-import type { Check } from '../check.ts'
+import type { SignatureCheck } from '../check.ts'
 import type { FoundSignature, FoundSignatures, SignedContent, Subject } from '../content.ts'
 import { findBundles } from '../layouts/bundle.ts'
 import { attestationTag, findTagAttestations } from '../layouts/cosign.ts'
@@ -12,7 +12,7 @@ import { conclude, type Examined } from './verdict.ts'
 /** What looking for statements takes. */
 export interface StatementSources {
   registry: RegistrySession
-  check: Check
+  check: SignatureCheck
 }
 
 /** A statement and its place among those of its layout, the one that counts most first. */
@@ -52,7 +52,7 @@ async function examineNewestFirst(
     find: () => Promise<FoundSignatures>
     others: Set<string>
   },
-  check: Check,
+  check: SignatureCheck,
 ): Promise<Examined> {
   const payloads = new Map<number, VerifiedPayload>()
   const layout: Layout<Ranked> = {

@@ -7,7 +7,7 @@ import {
 } from '../../limits.ts'
 import { repositoryOf } from '../../registry/session.ts'
 import type { Repository, ResolvedImage } from '../../registry/types.ts'
-import { createCheck, type KeySources } from '../check.ts'
+import { createSignatureCheck, type KeySources } from '../check.ts'
 import { storeOf } from '../content.ts'
 import { sourceSession, subjectOf } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
@@ -126,7 +126,7 @@ async function examine(
     throw new AdmissionError('POLICY_UNSUPPORTED', NOTARY_NEEDS_REFERRER)
   }
   const { examineStatements } = await import('./statement.ts')
-  const check = createCheck(attestor, { ...sources, signal })
+  const check = createSignatureCheck(attestor, { ...sources, signal })
   const session = sourceSession(registry, attestor)
   return examineStatements(subject, attestation.intoto, { registry: session, check })
 }

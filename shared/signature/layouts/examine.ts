@@ -20,7 +20,7 @@ export interface LayoutResult {
 }
 
 /** What a check says about one signature. */
-export type Checked = (
+export type SignatureVerdict = (
   | { kind: 'yes'; signer: string; detail: string }
   | { kind: 'no'; detail: string }
   /** Nobody can be asked; trying further signatures would only wait again. */
@@ -36,7 +36,7 @@ export interface Layout<Content> {
   /** For people: `referrers of sha256:…`. */
   where: string
   find(): Promise<FoundSignatures<Content>>
-  check(content: Content): Promise<Checked>
+  check(content: Content): Promise<SignatureVerdict>
   /** Signatures checked at most; `MAX_SIGNATURE_ATTEMPTS` by default. */
   maxAttempts?: number
 }
@@ -103,9 +103,14 @@ async function examineAll<Content>(
 }
 
 /** What came of one signature: checked, unreadable, several, beyond the bound, or undefined when it was none. */
-type Outcome<Content> = Checked | FoundSignatures<Content> | AdmissionError | 'omitted' | undefined
+type Outcome<Content> =
+  | SignatureVerdict
+  | FoundSignatures<Content>
+  | AdmissionError
+  | 'omitted'
+  | undefined
 
-function isChecked<Content>(outcome: Outcome<Content>): outcome is Checked {
+function isChecked<Content>(outcome: Outcome<Content>): outcome is SignatureVerdict {
   return typeof outcome === 'object' && 'kind' in outcome
 }
 
@@ -134,7 +139,7 @@ function record<Content>(
   return []
 }
 
-function stepsOf({ kind, steps }: Checked, detail: string): readonly CheckStep[] {
+function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly CheckStep[] {
   const decisive = { check: 'signature', passed: kind === 'yes', detail }
   const made = (steps ?? [decisive]).map((step) => ({ ...step, detail: cut(step.detail) }))
   return [{ check: 'content', passed: true, detail: 'about this image' }, ...made]

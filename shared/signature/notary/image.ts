@@ -2,7 +2,7 @@ import { AdmissionError, unreachable } from '../../errors.ts'
 import { MAX_NOTARY_ATTEMPTS, MAX_NOTARY_ENVELOPE_BYTES } from '../../limits.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
-import type { Checked, Layout } from '../layouts/examine.ts'
+import type { Layout, SignatureVerdict } from '../layouts/examine.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor } from '../types.ts'
 import { dig, isDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
@@ -75,7 +75,7 @@ async function check(
   signature: NotarySignature,
   policy: NotaryPolicy,
   now: number,
-): Promise<Checked> {
+): Promise<SignatureVerdict> {
   const found = await verifyNotary(signature, policy, now)
   switch (found.status) {
     case 'verified':

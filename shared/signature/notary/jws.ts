@@ -1,10 +1,10 @@
 import { type Bytes, fromBase64, fromBase64Url, utf8 } from '../../bytes.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { MAX_CERTIFICATES, MAX_SIGNATURE_BYTES, MAX_TIMESTAMP_BYTES } from '../../limits.ts'
 import { parseCertificate } from '../x509/certificate.ts'
 import { malformed } from '../x509/reader.ts'
 import { readAttributes, TIMESTAMP_SIGNATURE } from './attributes.ts'
-import { type JsonObject, parseObject } from './json.ts'
+import { parseObject } from './json.ts'
 import type { NotaryAlgorithm, NotaryEnvelope } from './types.ts'
 
 const ALGORITHMS: readonly NotaryAlgorithm[] = [

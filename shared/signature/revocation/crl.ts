@@ -16,7 +16,7 @@ import {
   unsupported,
   whyNotCurrent,
 } from './statement.ts'
-import type { Finding } from './types.ts'
+import type { CertificateStatus } from './types.ts'
 
 const CRL_NUMBER = '2.5.29.20'
 const DELTA_INDICATOR = '2.5.29.27'
@@ -42,7 +42,7 @@ export interface CrlQuestion {
  * CRL, that has the last word. Throws `SIGNATURE_MALFORMED` for bytes that are no CRL and `KEY_INVALID` for an issuer's key outside the
  * algorithm table.
  */
-export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<Finding> {
+export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<CertificateStatus> {
   const base = await openList(bytes, question, [ISSUING_DISTRIBUTION_POINT])
   if (typeof base === 'string') return unknown(`the CRL ${base}`)
   const found = findIn(base, question)
@@ -65,7 +65,7 @@ export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<Find
 function findIn(
   { entries, thisUpdate, nextUpdate }: List,
   { certificate, now }: CrlQuestion,
-): Finding | 'removed' {
+): CertificateStatus | 'removed' {
   const stale = whyNotCurrent(thisUpdate, nextUpdate, now)
   const entry = findEntry(entries, certificate.serial)
   const found = entry && parseEntry(entry, nextUpdate)
@@ -80,7 +80,7 @@ async function readDelta(
   base: List,
   urls: readonly string[],
   question: CrlQuestion,
-): Promise<List | Finding> {
+): Promise<List | CertificateStatus> {
   const bytes = await question.fetchDelta(urls)
   const understood = [ISSUING_DISTRIBUTION_POINT, DELTA_INDICATOR]
   const delta = await openList(bytes, question, understood)

@@ -18,7 +18,7 @@ import { printName } from '../x509/name.ts'
 import { readCrl } from './crl.ts'
 import { encodeRequest, readOcsp } from './ocsp.ts'
 import { asUnknown, isHeld, unknown } from './statement.ts'
-import type { Finding, RevocationSource, RevocationStatus } from './types.ts'
+import type { CertificateStatus, RevocationSource, RevocationStatus } from './types.ts'
 
 export interface RevocationOptions {
   fetch: FetchPort
@@ -40,7 +40,7 @@ export interface RevocationOptions {
 export function createRevocation(
   options: RevocationOptions,
 ): (review: CallContext) => RevocationSource {
-  const known = new Cache<Finding>()
+  const known = new Cache<CertificateStatus>()
   const addresses = addressesOf(options.allowedHosts ?? [])
   const fetchWithin = (callTimeoutMs: number) =>
     createGuardedFetch({ random: Math.random, ...options, addresses, callTimeoutMs })
@@ -55,16 +55,16 @@ export function createRevocation(
 
 class ReviewSource implements RevocationSource {
   readonly #now: () => number
-  readonly #known: Cache<Finding>
+  readonly #known: Cache<CertificateStatus>
   readonly #fetch: { ocsp: GuardedFetch; crl: GuardedFetch }
   readonly #review: CallContext
-  readonly #asked = new Map<string, Promise<Finding>>()
+  readonly #asked = new Map<string, Promise<CertificateStatus>>()
   /** CRLs by their URL: certificates of one issuer share one. */
   readonly #lists = new Map<string, Promise<Bytes>>()
 
   constructor(
     now: () => number,
-    known: Cache<Finding>,
+    known: Cache<CertificateStatus>,
     fetch: { ocsp: GuardedFetch; crl: GuardedFetch },
     review: CallContext,
   ) {
@@ -99,7 +99,7 @@ class ReviewSource implements RevocationSource {
   }
 
   /** Both parties make the key: the same bytes may be issued under two keys of one name. */
-  async #once(certificate: Certificate, issuer: Certificate): Promise<Finding> {
+  async #once(certificate: Certificate, issuer: Certificate): Promise<CertificateStatus> {
     const id = toHex(await sha256(concat(certificate.der, issuer.spki)))
     const kept = this.#known.get(id, this.#now())
     if (kept !== undefined) return kept
@@ -109,7 +109,11 @@ class ReviewSource implements RevocationSource {
   }
 
   /** One after the other, until one of them can tell: OCSP first, then CRLs. */
-  async #ask(certificate: Certificate, issuer: Certificate, id: string): Promise<Finding> {
+  async #ask(
+    certificate: Certificate,
+    issuer: Certificate,
+    id: string,
+  ): Promise<CertificateStatus> {
     const { ocspUrls, crlUrls } = certificate
     const attempts = [
       ...askable(ocspUrls).map((url) => () => this.#askOcsp(url, certificate, issuer)),
@@ -127,7 +131,11 @@ class ReviewSource implements RevocationSource {
     return unknown(doubts.join('; ') || 'it names no address that can be asked')
   }
 
-  async #askOcsp(url: URL, certificate: Certificate, issuer: Certificate): Promise<Finding> {
+  async #askOcsp(
+    url: URL,
+    certificate: Certificate,
+    issuer: Certificate,
+  ): Promise<CertificateStatus> {
     const request = toBase64(await encodeRequest(certificate, issuer))
     const target = new URL(url)
     // A GET (RFC 6960 appendix A.1), which caches on the way can answer.
@@ -145,7 +153,11 @@ class ReviewSource implements RevocationSource {
     return readOcsp(bytes, { certificate, issuer, now, isGood })
   }
 
-  async #askCrl(url: URL, certificate: Certificate, issuer: Certificate): Promise<Finding> {
+  async #askCrl(
+    url: URL,
+    certificate: Certificate,
+    issuer: Certificate,
+  ): Promise<CertificateStatus> {
     const bytes = await this.#list(url)
     const fetchDelta = async (urls: readonly string[]) => {
       const [first] = askable(urls)
@@ -173,7 +185,7 @@ function cannotTell(message: string): AdmissionError {
 }
 
 /** A hold may be lifted at any time. */
-function longestOf(finding: Finding): number {
+function longestOf(finding: CertificateStatus): number {
   return isHeld(finding) ? REJECTION_TTL_MS : MAX_REVOCATION_TTL_MS
 }
 

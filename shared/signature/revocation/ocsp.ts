@@ -19,7 +19,7 @@ import {
   unsupported,
   whyNotCurrent,
 } from './statement.ts'
-import type { Finding } from './types.ts'
+import type { CertificateStatus } from './types.ts'
 
 const BASIC_RESPONSE = '1.3.6.1.5.5.7.48.1.1'
 const OCSP_SIGNING = '1.3.6.1.5.5.7.3.9'
@@ -72,7 +72,7 @@ const SHA1_OID = Uint8Array.of(0x2b, 0x0e, 0x03, 0x02, 0x1a)
  * by its issuer or by a responder to whom the issuer gave a certificate for that. Throws `SIGNATURE_MALFORMED` for bytes that are no
  * response and `KEY_INVALID` for a key outside the algorithm table.
  */
-export async function readOcsp(bytes: Bytes, question: OcspQuestion): Promise<Finding> {
+export async function readOcsp(bytes: Bytes, question: OcspQuestion): Promise<CertificateStatus> {
   const outer = DerReader.only(bytes, 'OCSP response')
   const code = smallInteger(outer.next(ENUMERATED).content, 'OCSP response status')
   if (code !== 0) return unknown(`the responder answers ${REFUSALS[code] ?? code}`)
@@ -173,7 +173,7 @@ async function whyNotResponder(
 async function findingOf(
   { responses, extensions }: ReturnType<typeof parseData>,
   { certificate, issuer, now }: OcspQuestion,
-): Promise<Finding> {
+): Promise<CertificateStatus> {
   for (const { tag, content } of responses) {
     if (tag !== TAG.sequence) throw malformed('an OCSP response is no sequence')
     const reader = new DerReader(content, 'OCSP response')

@@ -6,7 +6,7 @@ import { signatureAlgorithmOf } from '../x509/algorithm.ts'
 import { verifyUnder } from '../x509/chain.ts'
 import type { Extension } from '../x509/extensions.ts'
 import { DerReader, malformed, smallInteger, timeOf } from '../x509/reader.ts'
-import type { Finding } from './types.ts'
+import type { CertificateStatus } from './types.ts'
 
 /** Names of the extensions that both kinds of statements use. */
 export const REASON_CODE = '2.5.29.21'
@@ -30,19 +30,19 @@ const REASONS = [
 export const ENUMERATED = 0x0a
 
 /** An unknown status and why. */
-export function unknown(detail: string): Finding {
+export function unknown(detail: string): CertificateStatus {
   return { status: 'unknown', detail }
 }
 
 /** Who cannot be asked, or answers with something else, has said nothing. Faults of our own stay faults. */
-export function asUnknown(thrown: unknown): Finding {
+export function asUnknown(thrown: unknown): CertificateStatus {
   if (!(thrown instanceof AdmissionError)) throw thrown
   // The path would be the request.
   return unknown(thrown.message.replace(/^GET ([^\s/]+)\/\S*?:(?= )/, '$1:'))
 }
 
 /** True for a certificate that is only on hold: it may count again. */
-export function isHeld(finding: Finding): boolean {
+export function isHeld(finding: CertificateStatus): boolean {
   return finding.status === 'revoked' && finding.reason === 'certificateHold'
 }
 

@@ -4,7 +4,7 @@ import type { Certificate } from '../x509/certificate.ts'
 export type RevocationMode = 'skip' | 'softfail' | 'strict'
 
 /** What an issuer says about one of its certificates. Nothing that is not signed ever becomes one. */
-export type Finding =
+export type CertificateStatus =
   | { status: 'good'; until: number }
   | {
       status: 'revoked'

@@ -11,7 +11,7 @@ import { createCertificateSigner, createTrust } from './trust.ts'
 import type { SigstoreSigner, Trust } from './types.ts'
 
 /** What signatures of one attestor are verified with. */
-export interface SigstoreMaterial {
+export interface SignerAndTrust {
   trust: Trust
   /** Undefined for a key, which may be in a key service. */
   signer?: SigstoreSigner
@@ -51,7 +51,7 @@ export async function createCertificateAttestor(
 export async function loadMaterial(
   attestor: CosignAttestor,
   loaded?: Trust,
-): Promise<SigstoreMaterial> {
+): Promise<SignerAndTrust> {
   const signer = await signerOf(attestor)
   // Without trust nobody has to have witnessed the signature.
   const nobody = { ignoreTlog: true, ignoreSct: true }

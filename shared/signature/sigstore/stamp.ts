@@ -6,7 +6,7 @@ import type { Certificate } from '../x509/certificate.ts'
 import { areValidAt, buildChain } from '../x509/chain.ts'
 import { TIME_STAMPING } from '../x509/leaf.ts'
 import { DerReader, malformed, smallInteger } from '../x509/reader.ts'
-import { checkSigner, openTimestamp, type Timestamp } from '../x509/timestamp.ts'
+import { checkSigner, openTimestamp, type TimestampToken } from '../x509/timestamp.ts'
 import { isWithin, type Window } from './authority.ts'
 
 /** Whose timestamps count. */
@@ -66,7 +66,7 @@ export async function readStamp(
 /** The certificate that stamped, or why it is none of this authority's. */
 async function checkBy(
   authority: StampAuthority,
-  timestamp: Timestamp,
+  timestamp: TimestampToken,
   signed: Bytes,
 ): Promise<Certificate | string> {
   const { time } = timestamp
@@ -85,7 +85,7 @@ async function checkBy(
 function chainUp(
   signer: Certificate,
   { intermediates, anchors }: StampAuthority,
-  { data }: Timestamp,
+  { data }: TimestampToken,
 ): Promise<readonly Certificate[] | undefined> {
   const all = [...intermediates, ...data.certificates]
   return buildChain(signer, { intermediates: all, anchors, purpose: TIME_STAMPING })

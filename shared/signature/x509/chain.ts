@@ -79,7 +79,7 @@ export function areValidAt(chain: readonly Certificate[], at: number): boolean {
  */
 export async function buildChain(
   leaf: Certificate,
-  { intermediates, anchors, purpose }: ChainMaterial,
+  { intermediates, anchors, purpose }: CertificatePool,
 ): Promise<readonly Certificate[] | undefined> {
   let checks = 0
   const isIssuer = async (issuer: Certificate, chain: readonly Certificate[]) => {
@@ -108,7 +108,7 @@ export async function buildChain(
 }
 
 /** What a chain is built from. */
-export interface ChainMaterial {
+export interface CertificatePool {
   /** Certificates that came with the signature: untrusted. */
   intermediates: readonly Certificate[]
   anchors: readonly Certificate[]

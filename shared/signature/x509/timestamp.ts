@@ -61,7 +61,7 @@ export async function checkTimestamp(
 }
 
 /** A TimeStampToken. Nothing about it is verified. */
-export interface Timestamp {
+export interface TimestampToken {
   data: SignedData
   hash: HashAlgorithm | undefined
   imprint: Bytes
@@ -73,7 +73,7 @@ export interface Timestamp {
 }
 
 /** The token in the DER. Throws `SIGNATURE_MALFORMED`. */
-export function openTimestamp(token: Bytes): Timestamp {
+export function openTimestamp(token: Bytes): TimestampToken {
   return parseInfo(parseSignedData(token))
 }
 
@@ -82,7 +82,7 @@ export function openTimestamp(token: Bytes): Timestamp {
  * which the caller has to ask whether it is trusted. Throws `KEY_INVALID` for a key outside the algorithm table.
  */
 export async function checkSigner(
-  { data, hash, imprint, authority }: Timestamp,
+  { data, hash, imprint, authority }: TimestampToken,
   message: Bytes,
   pinned?: Certificate,
 ): Promise<SignedDataCheck> {
@@ -100,7 +100,7 @@ export async function checkSigner(
 }
 
 /** TSTInfo (RFC 3161 section 2.4.2). */
-function parseInfo(data: SignedData): Timestamp {
+function parseInfo(data: SignedData): TimestampToken {
   const { contentType, content } = data
   if (contentType !== TST_INFO) throw malformed('CMS is not a timestamp token')
   const reader = DerReader.only(content, 'TSTInfo')

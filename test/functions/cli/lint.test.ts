@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import type { Finding } from '#functions/cli/lint/findings.ts'
+import type { Diagnostic } from '#functions/cli/lint/diagnostics.ts'
 import { countersign } from './harness.ts'
 
 let folder: string
@@ -117,7 +117,9 @@ spec:
     const { out } = await lint(files, '-o', 'json')
     const { findings } = JSON.parse(out)
     const told = findings.filter(({ message }: { message: string }) => message.includes('Kyverno '))
-    expect(told.map(({ file, line, path: where }: Finding) => `${file}:${line} ${where}`)).toEqual(
+    expect(
+      told.map(({ file, line, path: where }: Diagnostic) => `${file}:${line} ${where}`),
+    ).toEqual(
       expect.arrayContaining([
         '@/a.yaml:14 spec.attestors[0].cosign.keyless.identities[0].subjectExpression',
         '@/a.yaml:15 spec.attestors[0].cosign.keyless.additionalExtensions',
@@ -263,7 +265,7 @@ clusters: [ { name: prod, tokens: [], colour: red } ]
       { 'c.yaml': config('eu-central-1'), ...files },
       ...['--config', '@/c.yaml', '-o', 'json'],
     )
-    const paths = (out: string) => JSON.parse(out).findings.map(({ path }: Finding) => path)
+    const paths = (out: string) => JSON.parse(out).findings.map(({ path }: Diagnostic) => path)
     expect(both.code).toBe(1)
     expect(paths(both.out)).toEqual([
       'endpoint',

@@ -7,7 +7,7 @@ import type { Io } from '#functions/cli/common/io.ts'
 import { startNodeServer } from '#functions/entries/node.ts'
 import { createApiServer } from '#functions/local/apiserver/server.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
-import { imagePolicyFaults } from '#shared/webhook/image-review.ts'
+import { reviewPluginFaults } from '#shared/webhook/image-review.ts'
 import { hashOf } from '#test/contract/review.ts'
 import { policyDocument } from '#test/shared/webhook/policies.ts'
 import { appOf, countersign } from './harness.ts'
@@ -118,7 +118,7 @@ describe('countersign webhooks --flavour image-policy', () => {
       'current-context': 'countersign',
     })
     expect(kubeconfig.text).toContain('nobody but the API server may read this')
-    expect(imagePolicyFaults(plugin(300, 30).configuration.imagePolicy, server)).toEqual([])
+    expect(reviewPluginFaults(plugin(300, 30).configuration.imagePolicy, server)).toEqual([])
     const mode = async (name: string) => (await stat(path.join(out, name))).mode & 0o777
     expect(await mode('image-policy-kubeconfig.yaml')).toBe(0o600)
     expect(await mode('admission-configuration.yaml')).toBe(0o644)

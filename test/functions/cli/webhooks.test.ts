@@ -13,7 +13,7 @@ import { createDevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted } from '#shared/admission/response.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
 import { parseYaml } from '#shared/yaml.ts'
@@ -208,7 +208,7 @@ describe('countersign webhooks', () => {
   test('every URL that is printed is one that the functions answer, about those policies', async () => {
     const { deployment } = await readDeployment(config)
     const called: string[] = []
-    const flow: ImagePolicyEngine['mutate'] = async (_, { cluster, scope, policies }) => {
+    const flow: Engine['mutate'] = async (_, { cluster, scope, policies }) => {
       called.push([cluster, scope, ...policies].join(' '))
       return admitted()
     }

@@ -5,7 +5,7 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { type AppOptions, createApp, type Transport } from '#functions/door/app.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted, denied, verifyResponse } from '#shared/admission/response.ts'
-import type { EngineCall, ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -42,9 +42,9 @@ const policies = [
 const SET = { 'image-policy-set': '9ae51642d124' }
 
 /** An engine of the contract that answers as told, and the calls it got. */
-function fakeEngine(answer: Partial<ImagePolicyEngine> = {}) {
+function fakeEngine(answer: Partial<Engine> = {}) {
   const calls: EngineCall[] = []
-  const engine: ImagePolicyEngine = {
+  const engine: Engine = {
     mutate: async (request, call) => {
       calls.push(call)
       return answer.mutate?.(request, call) ?? admitted()

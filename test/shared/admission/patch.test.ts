@@ -2,11 +2,12 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyPatch, decodePatch, encodePatch } from '#shared/admission/patch.ts'
 import { escapePointer, unescapePointer } from '#shared/admission/pointer.ts'
-import type { JsonObject, JsonPatchOperation } from '#shared/admission/types.ts'
+import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import {
   copyJson,
   getOwn,
   JsonDouble,
+  type JsonObject,
   type JsonValue,
   parseJson,
   stringifyJson,

@@ -7,7 +7,7 @@ import { loadRegex } from '#shared/cel/regex/load.ts'
 import type { Activation, EvaluateOptions } from '#shared/cel/run/frame.ts'
 import type { Library } from '#shared/cel/run/implementation.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
-import type { Outcome, Program } from '#shared/cel/run/program.ts'
+import type { Program, RunResult } from '#shared/cel/run/program.ts'
 import type { Profile, RegexEngine, TypeName } from '#shared/cel/types.ts'
 
 const LIBRARIES: Readonly<Record<Profile, Library>> = {
@@ -58,13 +58,13 @@ export function run(
   expression: string,
   activation: Activation = {},
   options: EvaluateOptions & { profile?: Profile } = {},
-): Outcome {
+): RunResult {
   const { profile, ...rest } = options
   return programOf(expression, profile).evaluate(activation, rest)
 }
 
 /** A value in the notation of tables: literals as CEL has them, `none`, `error`. */
-export function show(outcome: Outcome): string {
+export function show(outcome: RunResult): string {
   return outcome.kind === 'value' ? text(toTagged(outcome.value)) : 'error'
 }
 

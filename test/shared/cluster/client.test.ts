@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
-import { Budget } from '#shared/cluster/budget.ts'
+import { CallBudget } from '#shared/cluster/budget.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -69,7 +69,7 @@ async function clientWith({
 }
 
 function contextOf(signal = new AbortController().signal, calls = MAX_CLUSTER_CALLS, bytes = 1e7) {
-  return new Budget(signal, { calls, bytes, code: 'CLUSTER_REFUSED', what: 'requests' }).context
+  return new CallBudget(signal, { calls, bytes, code: 'CLUSTER_REFUSED', what: 'requests' }).context
 }
 
 async function session(changes: Changes = {}): Promise<ClusterSession> {

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
 import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
-import { Budget } from '#shared/cluster/budget.ts'
+import { CallBudget } from '#shared/cluster/budget.ts'
 import { createHttpClient, type HttpOptions } from '#shared/cluster/http.ts'
 import type { HttpCall } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -69,7 +69,7 @@ function send(call: Partial<HttpCall>, options: Partial<HttpOptions> = {}) {
     inNamespaces: false,
     ...options,
   })
-  const budget = new Budget(new AbortController().signal, {
+  const budget = new CallBudget(new AbortController().signal, {
     calls: 20,
     bytes: 1e7,
     code: 'HTTP_REFUSED',

@@ -11,7 +11,7 @@ import {
 } from '#functions/local/publish/sign.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
 import { REJECTION_TTL_MS } from '#shared/limits.ts'
 import { SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { attestationTag } from '#shared/signature/layouts/cosign.ts'
@@ -722,8 +722,8 @@ describe('what the seal hands over', () => {
     options?: Partial<EngineOptions>,
   ): Promise<{
     final: ReturnType<typeof podWith>
-    fresh: ImagePolicyEngine
-    warm: ImagePolicyEngine
+    fresh: Engine
+    warm: Engine
   }> {
     const warm = await world.engine([text], options)
     const pod = podWith([one.tagged])
@@ -734,7 +734,7 @@ describe('what the seal hands over', () => {
   }
   const urls = () =>
     world.registry.requests.map(({ url }) => url.replace(/^\/v2\/attested\/\d+/, ''))
-  const validate = (engine: ImagePolicyEngine, final: ReturnType<typeof podWith>) =>
+  const validate = (engine: Engine, final: ReturnType<typeof podWith>) =>
     engine.validate(requestFor(final), callFor())
   const verifyOnly = () => policy(only(VERIFIED))
   const blobOf = (one: PushedImage) => {

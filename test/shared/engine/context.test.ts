@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
-import type { Decision, JsonObject } from '#shared/admission/types.ts'
+import type { Decision } from '#shared/admission/types.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ContextPorts } from '#shared/cluster/types.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { NAMESPACE_TTL_MS } from '#shared/limits.ts'
 import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
 import {
@@ -84,7 +85,7 @@ function policy({ name = 'p', spec = '', expression = 'true', says = '"no"' }: P
 async function engine(
   texts: readonly string[],
   options: Partial<EngineOptions> = {},
-): Promise<ImagePolicyEngine> {
+): Promise<Engine> {
   return world.engine(texts, { context: async () => context, ...options })
 }
 

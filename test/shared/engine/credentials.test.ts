@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { OCI_MANIFEST } from '#functions/local/publish/push.ts'
 import { signImage } from '#functions/local/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
@@ -75,7 +75,7 @@ function engineOf(policies: readonly string[], credentials?: CredentialsPort) {
 }
 
 /** Whether the image may run by this policy alone, and how many requests of registries that took. */
-async function ask(engine: ImagePolicyEngine, name: string, image = pinned) {
+async function ask(engine: Engine, name: string, image = pinned) {
   const before = locked.requests.length
   const request = requestFor(podWith([image]))
   const { allowed } = await engine.validate(request, callFor({ policies: [name] }))

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { JsonObject } from '#shared/admission/types.ts'
-import type { EngineCall, ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import type { KeyRing } from '#shared/outcome/types.ts'
 import {
@@ -315,7 +315,7 @@ describe('several mutating webhooks on one object', () => {
 
   /** What comes out of the webhooks, one behind the other. */
   async function through(
-    engine: ImagePolicyEngine,
+    engine: Engine,
     object: JsonObject,
     calls: readonly Partial<EngineCall>[],
   ) {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { pushImage } from '#functions/local/publish/image.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
 import {
   admit,

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import {
   callFor,
   createWorld,
@@ -85,11 +86,7 @@ function objectOf(
 }
 
 /** Both phases of one API request, and what would be stored. */
-async function write(
-  engine: ImagePolicyEngine,
-  object: JsonObject,
-  oldObject: JsonObject | null = null,
-) {
+async function write(engine: Engine, object: JsonObject, oldObject: JsonObject | null = null) {
   const operation = oldObject === null ? 'CREATE' : 'UPDATE'
   const request = (next: JsonObject): AdmissionRequest => requestFor(next, { operation, oldObject })
   const mutated = await engine.mutate(request(object), callFor())
@@ -524,7 +521,7 @@ describe.each([
 })
 
 describe('several webhooks on one UPDATE', () => {
-  async function throughAll(engine: ImagePolicyEngine, sent: JsonObject, oldObject: JsonObject) {
+  async function throughAll(engine: Engine, sent: JsonObject, oldObject: JsonObject) {
     let object = sent
     const request = () => requestFor(object, { operation: 'UPDATE', oldObject })
     for (const name of ['first', 'second']) {

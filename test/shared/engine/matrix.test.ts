@@ -2,8 +2,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { createApp } from '#functions/door/app.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { applyPatch, decodePatch } from '#shared/admission/patch.ts'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
+import type { JsonObject } from '#shared/json.ts'
 import {
   createWorld,
   type PushedImage,

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { JsonObject } from '#shared/admission/types.ts'
-import type { ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { Engine } from '#shared/engine/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import {
   callFor,
   createWorld,
@@ -73,7 +73,7 @@ function changed(old: Pod, each: Step, first: Pod | undefined): Pod {
 }
 
 /** What is stored, or null where the request is denied. */
-async function write(engine: ImagePolicyEngine, sent: Pod, oldObject: Pod | null, each?: Step) {
+async function write(engine: Engine, sent: Pod, oldObject: Pod | null, each?: Step) {
   const isDebug = oldObject !== null && each?.container?.list === 'ephemeralContainers'
   const request = (object: Pod) =>
     requestFor(object, {

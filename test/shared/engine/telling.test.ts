@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { kmsKeyRing } from '#shared/outcome/keyring.ts'
 import {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { AdmissionError, Fault } from '#shared/errors.ts'
 import { extractImages, hasPodTemplate } from '#shared/image/extract.ts'
-import type { JsonValue } from '#shared/json.ts'
+import type { JsonObject, JsonValue } from '#shared/json.ts'
 
 /** A request about an object of `group/version/resource` and kind. */
 function request(

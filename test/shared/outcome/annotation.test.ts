@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyPatch } from '#shared/admission/patch.ts'
-import type { JsonObject, JsonPatchOperation } from '#shared/admission/types.ts'
-import type { JsonValue } from '#shared/json.ts'
+import type { JsonPatchOperation } from '#shared/admission/types.ts'
+import type { JsonObject, JsonValue } from '#shared/json.ts'
 import {
   annotationOf,
   annotationPatch,

@@ -1,4 +1,5 @@
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 
 /** A CREATE of a Pod called web in namespace shop, changed as a test needs it. */
 export function review(changes: Partial<AdmissionRequest> = {}): AdmissionRequest {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { admitted, denied } from '#shared/admission/response.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
-import type { AppliedPolicy, EngineDecision, ImagePolicyEngine } from '#shared/engine/types.ts'
+import type { AppliedPolicy, Engine, EngineDecision } from '#shared/engine/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '#shared/limits.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
 import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/report/event.ts'
@@ -39,7 +39,7 @@ function reviewed(
   return { ...about, deployment: 'd'.repeat(12), request, decision, ...more }
 }
 
-async function validated(engine: ImagePolicyEngine, object: JsonObject): Promise<PolicyEvent[]> {
+async function validated(engine: Engine, object: JsonObject): Promise<PolicyEvent[]> {
   return policyEvents(reviewed(await engine.validate(requestFor(object), callFor()), object))
 }
 

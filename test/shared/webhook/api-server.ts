@@ -1,9 +1,10 @@
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { Program } from '#shared/cel/run/program.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { webhookEnvironment } from '#shared/webhook/conditions.ts'
 import type { Webhook } from '#shared/webhook/types.ts'
 

@@ -4,7 +4,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { type ConditionsResult, matchConditions } from '#shared/policy/evaluate.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { subjectOf } from '#shared/policy/subject.ts'
+import { viewOf } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { companionPolicies } from '#shared/webhook/companion.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
@@ -229,7 +229,7 @@ async function matching(policies: readonly CompiledPolicy[], one: Asked, form: F
   for (const policy of policies) {
     if (policy.namespace !== undefined && policy.namespace !== request.namespace) continue
     if (!matchesConstraints(policy.matchConstraints, request)) continue
-    const subject = subjectOf(request)
+    const subject = viewOf(request)
     const object = { metadata: { name: one.namespace, labels: namespaceLabels(one) } }
     if (subject.namespace.state.status === 'unasked') {
       subject.namespace.state = { status: 'known', object }

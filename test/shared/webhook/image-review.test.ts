@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import {
-  type ImagePolicy,
-  imagePolicyFaults,
-  imagePolicyKubeconfig,
-  imagePolicyOf,
+  type ReviewPluginConfig,
+  reviewPluginConfig,
+  reviewPluginFaults,
+  reviewPluginKubeconfig,
 } from '#shared/webhook/image-review.ts'
 import { admissionConfiguration, serverKubeconfig } from '#shared/webhook/server.ts'
 import type { WebhookTarget } from '#shared/webhook/types.ts'
@@ -13,7 +13,7 @@ const OPTIONS = { url: URL, folder: '/etc/x', credentials: [] }
 
 describe('imagePolicyOf', () => {
   test('says everything, and admits nothing because nobody answered', () => {
-    expect(imagePolicyOf(OPTIONS)).toEqual({
+    expect(reviewPluginConfig(OPTIONS)).toEqual({
       kubeConfigFile: '/etc/x/image-policy-kubeconfig.yaml',
       allowTTL: 300,
       denyTTL: 30,
@@ -23,25 +23,25 @@ describe('imagePolicyOf', () => {
   })
 
   test('0 s are -1, since 0 is the default of the API server', () => {
-    const policy = imagePolicyOf({ ...OPTIONS, allowTTLSeconds: 0, denyTTLSeconds: 0 })
+    const policy = reviewPluginConfig({ ...OPTIONS, allowTTLSeconds: 0, denyTTLSeconds: 0 })
     expect([policy.allowTTL, policy.denyTTL]).toEqual([-1, -1])
-    expect(imagePolicyFaults(policy, URL)).toEqual([])
+    expect(reviewPluginFaults(policy, URL)).toEqual([])
   })
 })
 
 describe('imagePolicyFaults', () => {
-  const fine = imagePolicyOf(OPTIONS)
+  const fine = reviewPluginConfig(OPTIONS)
 
-  test.each<[string, Partial<ImagePolicy>]>([
+  test.each<[string, Partial<ReviewPluginConfig>]>([
     ['the least that is kept', { allowTTL: 2, denyTTL: 2, retryBackoff: 1 }],
     ['the most that is kept', { allowTTL: 1800, denyTTL: 1800, retryBackoff: 300_000 }],
     ['the default of the API server', { allowTTL: 0, denyTTL: 0, retryBackoff: 0 }],
     ['nothing', { allowTTL: -1, denyTTL: -1, retryBackoff: -1 }],
   ])('takes %s', (_, changes) => {
-    expect(imagePolicyFaults({ ...fine, ...changes }, URL)).toEqual([])
+    expect(reviewPluginFaults({ ...fine, ...changes }, URL)).toEqual([])
   })
 
-  test.each<[string, Partial<ImagePolicy>, string, string]>([
+  test.each<[string, Partial<ReviewPluginConfig>, string, string]>([
     [
       'the lower bound itself',
       { allowTTL: 1 },
@@ -82,14 +82,14 @@ describe('imagePolicyFaults', () => {
       'Invalid value: true: pods would be admitted whenever nobody answers',
     ],
   ])('refuses %s', (_, changes, name, message) => {
-    expect(imagePolicyFaults({ ...fine, ...changes }, URL)).toEqual([
+    expect(reviewPluginFaults({ ...fine, ...changes }, URL)).toEqual([
       { path: `imagePolicy.${name}`, message },
     ])
   })
 
   test('tells everything at once, and no URL', () => {
     const policy = { ...fine, allowTTL: 1, denyTTL: 1, retryBackoff: -9, defaultAllow: true }
-    const faults = imagePolicyFaults(policy, 'http://u:secret@a/?token=secret')
+    const faults = reviewPluginFaults(policy, 'http://u:secret@a/?token=secret')
     expect(faults.map(({ path }) => path)).toEqual([
       'server',
       'server',
@@ -106,7 +106,7 @@ describe('imagePolicyFaults', () => {
 describe('imagePolicyKubeconfig', () => {
   test('leads to the URL, trusts the given authorities and names files for the rest', () => {
     const credentials = ['certificate', 'bearer'] as const
-    expect(imagePolicyKubeconfig({ ...OPTIONS, credentials, caBundle: 'Q0E=' })).toEqual({
+    expect(reviewPluginKubeconfig({ ...OPTIONS, credentials, caBundle: 'Q0E=' })).toEqual({
       apiVersion: 'v1',
       kind: 'Config',
       clusters: [
@@ -128,7 +128,7 @@ describe('imagePolicyKubeconfig', () => {
   })
 
   test('trusts system roots where no authority is given', () => {
-    expect(imagePolicyKubeconfig(OPTIONS)).toMatchObject({
+    expect(reviewPluginKubeconfig(OPTIONS)).toMatchObject({
       clusters: [{ name: 'countersign', cluster: { server: URL } }],
       users: [{ name: 'api-server', user: {} }],
     })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import { type Asked, callOf } from './api-server.ts'
 import { compiled, POD_RULE } from './policies.ts'

@@ -1,4 +1,4 @@
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { forgedPod, type Model } from '../forgery.ts'
 import { pinnedReference } from '../images.ts'

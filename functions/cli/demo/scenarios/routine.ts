@@ -1,5 +1,5 @@
 import { SUBJECT } from '#functions/local/sigstore/authority.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { type DemoImage, OTHER_WORKFLOW } from '../images.ts'
 import { labelsOf, pod, withLabel } from '../pod.ts'
 import {

@@ -10,7 +10,7 @@ import type {
 } from '../../ast.ts'
 import type { Places } from '../../tree.ts'
 import type { Environment } from '../environment.ts'
-import type { CheckedFunction, Signature } from '../signatures.ts'
+import type { CheckedFunction, OverloadSignature } from '../signatures.ts'
 import {
   BOOL,
   BYTES,
@@ -40,7 +40,7 @@ export interface CheckFault {
 }
 
 /** The outcome of a check. With faults, `ast` and `types` are not to be used. */
-export interface Checked {
+export interface CheckResult {
   /** The same tree, names resolved and overloads attached. */
   ast: Node
   /** The type of the whole expression. */
@@ -54,7 +54,7 @@ export interface Checked {
  * Infers the type of every node by cel-go's algorithm and resolves every name. The tree given is changed: identifiers get
  * their full names, calls the ids of all overloads that match.
  */
-export function check(ast: Node, places: Places, environment: Environment): Checked {
+export function check(ast: Node, places: Places, environment: Environment): CheckResult {
   const checker = new Checker(places, environment)
   const typeOf = (node: Node) => checker.finalType(node)
   try {
@@ -472,7 +472,7 @@ class Checker {
 }
 
 /** The parameter types of a signature with type variables from `base` on. */
-function paramsOf({ args, variables }: Signature, base: number): readonly Type[] {
+function paramsOf({ args, variables }: OverloadSignature, base: number): readonly Type[] {
   return variables === 0 ? args : args.map((arg) => instantiate(arg, base))
 }
 

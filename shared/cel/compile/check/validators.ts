@@ -6,12 +6,12 @@ import { type Places, walk } from '../../tree.ts'
 import { CelError, type CelResult } from '../../values.ts'
 import type { Environment } from '../environment.ts'
 import { printType, sameType, type Type, unwrapOptional } from '../type.ts'
-import type { Checked, CheckFault } from './check.ts'
+import type { CheckFault, CheckResult } from './check.ts'
 import { formatFault } from './format.ts'
 
 /** The environment's own rules on a tree that has its types: every violation, at its place. */
 export function validate(
-  checked: Checked,
+  checked: CheckResult,
   places: Places,
   environment: Environment,
 ): readonly CheckFault[] {
@@ -30,7 +30,7 @@ export function validate(
 type Report = (node: Node, message: string) => void
 type Rule = (node: Node, ancestors: readonly Node[]) => void
 
-function rulesOf(environment: Environment, checked: Checked, report: Report): Rule[] {
+function rulesOf(environment: Environment, checked: CheckResult, report: Report): Rule[] {
   const { validations } = environment
   const rules: Rule[] = []
   if (validations.has('homogeneous')) rules.push(oneType(checked, report))
@@ -43,7 +43,7 @@ function rulesOf(environment: Environment, checked: Checked, report: Report): Ru
 
 // --- list and map literals of one type
 
-function oneType(checked: Checked, report: Report): Rule {
+function oneType(checked: CheckResult, report: Report): Rule {
   return (node, ancestors) => {
     if ((node.k !== 'list' && node.k !== 'map') || isFormatArgument(ancestors)) return
     if (node.k === 'list') sameElements(node, checked, report)
@@ -56,7 +56,7 @@ function isFormatArgument(ancestors: readonly Node[]): boolean {
   return ancestors.some((node) => node.k === 'call' && node.fn === 'format')
 }
 
-function sameElements(list: ListNode, checked: Checked, report: Report): void {
+function sameElements(list: ListNode, checked: CheckResult, report: Report): void {
   let first: Type | undefined
   for (const [index, element] of list.elements.entries()) {
     const type = entryType(checked.typeOf(element), list.optional?.includes(index) ?? false)
@@ -68,7 +68,7 @@ function sameElements(list: ListNode, checked: Checked, report: Report): void {
   }
 }
 
-function sameEntries(map: MapNode, checked: Checked, report: Report): void {
+function sameEntries(map: MapNode, checked: CheckResult, report: Report): void {
   const [first] = map.entries
   if (first === undefined) return
   const key = checked.typeOf(first.key)
@@ -142,7 +142,7 @@ function addressArguments(report: Report): Rule {
 
 // --- format strings
 
-function formatCalls(checked: Checked, report: Report, mixed: boolean): Rule {
+function formatCalls(checked: CheckResult, report: Report, mixed: boolean): Rule {
   return (node) => {
     if (!isFormatCall(node)) return
     const fault = formatFault(node, checked.typeOf, mixed)

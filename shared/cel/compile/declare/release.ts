@@ -1,10 +1,10 @@
-import type { Library } from '../profiles.ts'
+import type { ProfileDeclarations } from '../profiles.ts'
 
 /**
  * The library without what the cel-go of a Kubernetes minor version lacks. Unlike a library that a version introduces, this goes by the
  * API server that runs, also for expressions that are being stored.
  */
-export function declaredIn(minor: number, library: Library): Library {
+export function declaredIn(minor: number, library: ProfileDeclarations): ProfileDeclarations {
   const absent = [
     ...(minor < 33 ? ['list_first', 'list_last', 'optional_unwrap', 'optional_unwrapOpt'] : []),
     // Declared up to 1.36, where every call of it fails.

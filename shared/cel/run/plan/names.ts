@@ -1,6 +1,6 @@
 import { TypeValue } from '../../values.ts'
 import type { Attribute } from '../attribute.ts'
-import type { Planned } from './node.ts'
+import type { PlanNode } from './node.ts'
 
 /** Names that stand for types when no variable has them. */
 const TYPE_NAMES = new Map<string, TypeValue>(
@@ -13,7 +13,7 @@ const TYPE_NAMES = new Map<string, TypeValue>(
 )
 
 /** A name the checker has resolved: a variable, or a type as a constant. A leading dot says that it is no local one. */
-export function checkedName(spelled: string): Planned {
+export function checkedName(spelled: string): PlanNode {
   const name = spelled.startsWith('.') ? spelled.slice(1) : spelled
   const type = TYPE_NAMES.get(name)
   if (type !== undefined) return { kind: 'const', value: type }
@@ -21,7 +21,7 @@ export function checkedName(spelled: string): Planned {
 }
 
 /** A name of an unchecked tree: a variable or type, within the container or without it, that selections may lengthen. */
-export function uncheckedName(container: string, spelled: string): Planned {
+export function uncheckedName(container: string, spelled: string): PlanNode {
   const absolute = spelled.startsWith('.')
   const parts = absolute || container === '' ? [] : container.split('.')
   const names = parts.map((_, i) => [...parts.slice(0, parts.length - i), spelled].join('.'))

@@ -11,13 +11,13 @@ export class PlanFault {
 }
 
 /** A planned node: cel-go's distinction between constants, attributes (which selections extend) and the rest. `own` makes a conditional cost what other attributes do. */
-export type Planned =
+export type PlanNode =
   | { kind: 'const'; value: CelResult }
   | { kind: 'attribute'; attribute: Attribute; test?: true; own?: 1 }
   | { kind: 'step'; step: Step }
 
 /** The step that evaluates a planned node as a whole and pays for it; a presence test costs `presenceCost` itself. */
-export function stepOf(planned: Planned, presenceCost: 0 | 1): Step {
+export function stepOf(planned: PlanNode, presenceCost: 0 | 1): Step {
   if (planned.kind === 'step') return planned.step
   if (planned.kind === 'const') {
     const { value } = planned

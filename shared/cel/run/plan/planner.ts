@@ -41,7 +41,7 @@ import { Program } from '../program.ts'
 import { regexStep } from '../regex-call.ts'
 import { callStep, candidatesOf, resolvedOverload } from './call.ts'
 import { checkedName, uncheckedName } from './names.ts'
-import { constantOf, PlanFault, type Planned, stepOf } from './node.ts'
+import { constantOf, PlanFault, type PlanNode, stepOf } from './node.ts'
 
 /** What a program is planned with. */
 export interface PlanOptions {
@@ -99,7 +99,7 @@ export class Planner {
     this.presenceCost = options.profile === 'spec' ? 1 : 0
   }
 
-  plan(node: Node): Planned {
+  plan(node: Node): PlanNode {
     switch (node.k) {
       case 'const':
         return { kind: 'const', value: constValue(node.value) }
@@ -124,7 +124,7 @@ export class Planner {
     return stepOf(this.plan(node), this.presenceCost)
   }
 
-  #ident(node: IdentNode): Planned {
+  #ident(node: IdentNode): PlanNode {
     const local = this.#scope.get(node.name)
     if (local !== undefined) {
       return {
@@ -136,7 +136,7 @@ export class Planner {
     return container === undefined ? checkedName(node.name) : uncheckedName(container, node.name)
   }
 
-  #select(node: SelectNode): Planned {
+  #select(node: SelectNode): PlanNode {
     const attribute = this.#attribute(this.plan(node.operand))
     const test = node.test === true
     addQualifier(attribute, { kind: 'key', key: node.field, optional: false, test })
@@ -144,19 +144,19 @@ export class Planner {
   }
 
   /** The node as something selections can be added to. */
-  #attribute(planned: Planned): Attribute {
+  #attribute(planned: PlanNode): Attribute {
     if (planned.kind === 'attribute' && planned.test === undefined) return planned.attribute
     const step = stepOf(planned, this.presenceCost)
     return { root: { kind: 'relative', step }, qualifiers: [] }
   }
 
-  #index(operand: Node, index: Node, optional: boolean): Planned {
+  #index(operand: Node, index: Node, optional: boolean): PlanNode {
     const attribute = this.#attribute(this.plan(operand))
     addQualifier(attribute, this.#qualifier(this.plan(index), optional))
     return { kind: 'attribute', attribute }
   }
 
-  #qualifier(key: Planned, optional: boolean): Qualifier {
+  #qualifier(key: PlanNode, optional: boolean): Qualifier {
     if (key.kind !== 'const') return { kind: 'computed', key: this.#branch(key), optional }
     if (key.value instanceof CelError) throw new PlanFault(key.value.message)
     const fault = invalidKey(key.value)
@@ -164,14 +164,14 @@ export class Planner {
     return { kind: 'key', key: key.value, optional, test: false }
   }
 
-  #list(node: ListNode): Planned {
+  #list(node: ListNode): PlanNode {
     const elements = node.elements.map((element) => this.plan(element))
     const steps = elements.map((element) => stepOf(element, this.presenceCost))
     return this.#folded(elements, listStep(steps, new Set(node.optional)))
   }
 
-  #map(node: MapNode): Planned {
-    const parts: Planned[] = []
+  #map(node: MapNode): PlanNode {
+    const parts: PlanNode[] = []
     const entries = node.entries.map((entry) => {
       const key = this.plan(entry.key)
       const value = this.plan(entry.value)
@@ -186,14 +186,14 @@ export class Planner {
   }
 
   /** A literal of nothing but constants is a constant where the optimiser runs. */
-  #folded(parts: readonly Planned[], step: Step): Planned {
+  #folded(parts: readonly PlanNode[], step: Step): PlanNode {
     if (!this.#optimize || !parts.every((part) => part.kind === 'const')) {
       return { kind: 'step', step }
     }
     return { kind: 'const', value: constantOf(step) }
   }
 
-  #struct(node: StructNode): Planned {
+  #struct(node: StructNode): PlanNode {
     const fields = node.fields.map((field) => ({
       name: field.name,
       value: this.#step(field.value),
@@ -202,7 +202,7 @@ export class Planner {
     return { kind: 'step', step: messageStep(node.name, fields) }
   }
 
-  #fold(node: FoldNode): Planned {
+  #fold(node: FoldNode): PlanNode {
     const outer = this.#scope
     const accu = this.slots++
     const first = this.slots++
@@ -253,7 +253,7 @@ export class Planner {
       : insertStep(loop, gathering, key, value)
   }
 
-  #call(node: CallNode): Planned {
+  #call(node: CallNode): PlanNode {
     const operands = node.target === undefined ? node.args : [node.target, ...node.args]
     const [first, second] = operands
     if (first !== undefined && second !== undefined) {
@@ -266,7 +266,7 @@ export class Planner {
     return this.#operator(node, args, steps) ?? this.#function(node, args, steps)
   }
 
-  #conditional(args: readonly Planned[]): Planned {
+  #conditional(args: readonly PlanNode[]): PlanNode {
     const [condition, truthy, falsy] = args
     if (condition === undefined || truthy === undefined || falsy === undefined) {
       throw new PlanFault('_?_:_ takes three arguments')
@@ -284,12 +284,16 @@ export class Planner {
   }
 
   /** A branch of a conditional, or an index: an attribute is used as it is, so its own step is free there. */
-  #branch(planned: Planned): Attribute {
+  #branch(planned: PlanNode): Attribute {
     if (planned.kind === 'attribute') return planned.attribute
     return { root: { kind: 'relative', step: stepOf(planned, this.presenceCost) }, qualifiers: [] }
   }
 
-  #operator(node: CallNode, args: readonly Planned[], steps: readonly Step[]): Planned | undefined {
+  #operator(
+    node: CallNode,
+    args: readonly PlanNode[],
+    steps: readonly Step[],
+  ): PlanNode | undefined {
     const [left, right] = steps
     if (left === undefined) return undefined
     if (node.fn === '_&&_') return { kind: 'step', step: logicalStep(steps, false) }
@@ -318,7 +322,7 @@ export class Planner {
   }
 
   /** `x in [constants]` under the optimiser. */
-  #membership(node: CallNode, args: readonly Planned[], left: Step): Planned | undefined {
+  #membership(node: CallNode, args: readonly PlanNode[], left: Step): PlanNode | undefined {
     const list = args[1]
     if (!this.#optimize || resolvedOverload(node) !== 'in_list' || list?.kind !== 'const')
       return undefined
@@ -328,7 +332,7 @@ export class Planner {
     return step && { kind: 'step', step }
   }
 
-  #function(node: CallNode, args: readonly Planned[], steps: readonly Step[]): Planned {
+  #function(node: CallNode, args: readonly PlanNode[], steps: readonly Step[]): PlanNode {
     const candidates = candidatesOf(node, steps.length, this.#options.implementations)
     const cost = this.#cost(node)
     const [impl] = candidates
@@ -344,7 +348,7 @@ export class Planner {
   #regex(
     impl: Implementation,
     index: number,
-    args: readonly Planned[],
+    args: readonly PlanNode[],
     steps: readonly Step[],
     cost: CallCost,
   ): Step {
@@ -367,7 +371,7 @@ export class Planner {
 }
 
 /** A conversion of a constant is a constant; when it fails there is no program. */
-function converted(step: Step): Planned {
+function converted(step: Step): PlanNode {
   const value = constantOf(step)
   if (value instanceof CelError) throw new PlanFault(value.message)
   return { kind: 'const', value }
@@ -386,7 +390,7 @@ function localRead(slot: number): Step {
 }
 
 /** `a.or(b)` and `a.orValue(b)`, which the planner has steps of its own for. */
-function optionalCall(fn: string, left: Step, right: Step): Planned | undefined {
+function optionalCall(fn: string, left: Step, right: Step): PlanNode | undefined {
   if (!isAlternative(fn)) return undefined
   return { kind: 'step', step: alternativeStep(fn, left, right) }
 }

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest'
 import {
   changesOf,
   dayOf,
-  type Material,
   materialsOf,
+  type TrustedAuthority,
 } from '#functions/config/trust/authorities.ts'
 import { stateOf } from '#functions/config/trust/metadata.ts'
 import { isMirror, mirrorOf } from '#functions/config/trust/mirror.ts'
@@ -78,7 +78,7 @@ describe('materialsOf', () => {
 })
 
 describe('changesOf', () => {
-  const log = (id: string, until?: string): Material => ({
+  const log = (id: string, until?: string): TrustedAuthority => ({
     kind: 'log',
     name: 'https://log.example.com',
     id,

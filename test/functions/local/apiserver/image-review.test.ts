@@ -8,7 +8,7 @@ import { type ApiServer, createApiServer } from '#functions/local/apiserver/serv
 import type { Submission } from '#functions/local/apiserver/submission.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import type { JsonObject } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 

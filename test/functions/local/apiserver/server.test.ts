@@ -2,9 +2,10 @@ import https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type ApiServerOptions, createApiServer } from '#functions/local/apiserver/server.ts'
-import type { Webhook } from '#functions/local/apiserver/webhook.ts'
+import type { CalledWebhook } from '#functions/local/apiserver/webhook.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
-import type { AdmissionRequest, JsonObject } from '#shared/admission/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { JsonObject } from '#shared/json.ts'
 
 /** What the scripted webhook answers a request with: an AdmissionResponse without its uid, or raw status and body. */
 type Script = (request: AdmissionRequest) => object | { raw: string; status: number } | 'silence'
@@ -61,7 +62,10 @@ const pod = (name: string | undefined, image: string): JsonObject => ({
   spec: { containers: [{ name: 'web', image }] },
 })
 
-const webhook = (verb: 'mutate' | 'validate', changes: Partial<Webhook> = {}): Webhook => ({
+const webhook = (
+  verb: 'mutate' | 'validate',
+  changes: Partial<CalledWebhook> = {},
+): CalledWebhook => ({
   name: `${verb}.countersign.dev`,
   url: `${url}/${verb}`,
   timeoutSeconds: 5,

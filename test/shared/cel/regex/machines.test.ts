@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { Automaton } from '#shared/cel/regex/automaton.ts'
 import { Backtracker } from '#shared/cel/regex/backtrack.ts'
 import { parse } from '#shared/cel/regex/parse.ts'
-import { compileProgram, type Program } from '#shared/cel/regex/program.ts'
+import { compileProgram, type RegexProgram } from '#shared/cel/regex/program.ts'
 import { Searcher } from '#shared/cel/regex/search.ts'
 
-function program(pattern: string): Program {
+function program(pattern: string): RegexProgram {
   const { node, groups } = parse(pattern)
   return compileProgram(node, groups)
 }

@@ -5,7 +5,7 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { reviewNeeds } from '#shared/policy/analysis/image-review-needs.ts'
 import { evaluate, matchConditions } from '#shared/policy/evaluate.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { subjectOf } from '#shared/policy/subject.ts'
+import { viewOf } from '#shared/policy/request-view.ts'
 import { load, POD_RULE, policyDocument } from '../documents.ts'
 
 /** What a review lets in a webhook must let in, too: whatever expression, if it is taken, and whatever list each image is really in. */
@@ -120,9 +120,9 @@ async function prepared(spec: object): Promise<PreparedPolicy | undefined> {
 
 const NOBODY = () => ({ kind: 'error', message: 'nobody is asked' }) as const
 const verdict = (policy: PreparedPolicy, request: AdmissionRequest) =>
-  evaluate(policy, subjectOf(request), NOBODY).status
+  evaluate(policy, viewOf(request), NOBODY).status
 const isAsked = (policy: PreparedPolicy, request: AdmissionRequest) =>
-  matchConditions(policy, subjectOf(request)).status !== 'unmatched'
+  matchConditions(policy, viewOf(request)).status !== 'unmatched'
 
 describe('an ImageReview is never more lenient than the Pod it stands for', () => {
   test('by validations', async () => {

@@ -5,7 +5,7 @@ import { concat } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_CRL_BYTES } from '#shared/limits.ts'
 import { readCrl } from '#shared/signature/revocation/crl.ts'
-import type { Finding } from '#shared/signature/revocation/types.ts'
+import type { CertificateStatus } from '#shared/signature/revocation/types.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import {
   askAt,
@@ -42,7 +42,7 @@ interface Asked {
   delta?: (urls: readonly string[]) => Uint8Array
 }
 
-function ask(bytes: Uint8Array, asked: Asked = {}): Promise<Finding> {
+function ask(bytes: Uint8Array, asked: Asked = {}): Promise<CertificateStatus> {
   const { certificate = leaf, now = NOW, delta } = asked
   return readCrl(new Uint8Array(bytes), {
     certificate: read(certificate),
@@ -58,10 +58,11 @@ function ask(bytes: Uint8Array, asked: Asked = {}): Promise<Finding> {
 const list = (options: Partial<CrlOptions> = {}, asked: Asked = {}) =>
   ask(mintCrl({ issuer, ...options }), asked)
 
-const said = (found: Finding) => (found.status === 'unknown' ? found.detail : found.status)
+const said = (found: CertificateStatus) =>
+  found.status === 'unknown' ? found.detail : found.status
 
 describe('a list', () => {
-  test.each<{ name: string; options: Partial<CrlOptions>; finding: Finding }>([
+  test.each<{ name: string; options: Partial<CrlOptions>; finding: CertificateStatus }>([
     { name: 'of nobody', options: {}, finding: { status: 'good', until: UNTIL } },
     {
       name: 'of nobody, written as an empty one',

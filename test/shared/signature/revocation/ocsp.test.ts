@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#functions/local/der.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { encodeRequest, readOcsp } from '#shared/signature/revocation/ocsp.ts'
-import type { Finding } from '#shared/signature/revocation/types.ts'
+import type { CertificateStatus } from '#shared/signature/revocation/types.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import {
   CODE_SIGNING,
@@ -46,7 +46,7 @@ interface Asked {
   certificate?: Minted
 }
 
-function ask(bytes: Uint8Array, asked: Asked = {}): Promise<Finding> {
+function ask(bytes: Uint8Array, asked: Asked = {}): Promise<CertificateStatus> {
   return readOcsp(new Uint8Array(bytes), {
     certificate: read(asked.certificate ?? leaf),
     issuer: read(asked.issuer ?? issuer),
@@ -58,10 +58,11 @@ function ask(bytes: Uint8Array, asked: Asked = {}): Promise<Finding> {
 const respond = (options: Partial<OcspOptions> = {}, asked: Asked = {}) =>
   ask(mintOcsp({ certificate: leaf, issuer, ...options }), asked)
 
-const said = (found: Finding) => (found.status === 'unknown' ? found.detail : found.status)
+const said = (found: CertificateStatus) =>
+  found.status === 'unknown' ? found.detail : found.status
 
 describe('a response', () => {
-  test.each<{ name: string; options: Partial<OcspOptions>; finding: Finding }>([
+  test.each<{ name: string; options: Partial<OcspOptions>; finding: CertificateStatus }>([
     { name: 'good', options: {}, finding: { status: 'good', until: UNTIL } },
     {
       name: 'revoked without a reason',

@@ -1,15 +1,15 @@
-import type { AdmissionRequest, JsonObject } from '../admission/types.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
 import { KYVERNO_CONTEXT_VALUES } from '../cel/library/kyverno-context.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import { CelError } from '../cel/values.ts'
 import { AdmissionError } from '../errors.ts'
 import { type ImageChange, imageChange } from '../image/change.ts'
 import { type Extraction, extractImages } from '../image/extract.ts'
-import type { JsonValue } from '../json.ts'
+import type { JsonObject, JsonValue } from '../json.ts'
 import { isNamespace, namespaceOf } from './selector.ts'
 
 /** A request as policies look at it. Lives as long as the request; what is found out about it once is kept here. */
-export interface Subject {
+export interface RequestView {
   readonly request: AdmissionRequest
   /** The variables every expression may use: `object`, `oldObject`, `request`, `namespaceObject` and the libraries of Kyverno. */
   readonly activation: Activation
@@ -27,7 +27,7 @@ export interface Subject {
 export interface Update {
   images: ImageChange
   /** The same request, had it changed nothing. */
-  unchanged: Subject
+  unchanged: RequestView
 }
 
 /** The namespace of a request, where a policy asked for it: null when there is none, or why it is not known. */
@@ -41,10 +41,10 @@ export type NamespaceState =
  * empty object, which turns every `object != null` around and every DELETE into an error (image-validating-policy.md 2.4).
  * What is known of the namespace is shared with `before`, the same request with another object.
  */
-export function subjectOf(request: AdmissionRequest, before?: Subject): Subject {
+export function viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
   const object = presentObject(request)
   const namespace = before?.namespace ?? { state: initialState(request) }
-  const subject: Subject = {
+  const subject: RequestView = {
     request,
     activation: {
       ...KYVERNO_CONTEXT_VALUES,
@@ -61,13 +61,13 @@ export function subjectOf(request: AdmissionRequest, before?: Subject): Subject 
   return update === undefined ? subject : { ...subject, update }
 }
 
-function updateOf(subject: Subject): Update | undefined {
+function updateOf(subject: RequestView): Update | undefined {
   const { request, extraction } = subject
   const { operation, object, oldObject } = request
   if (operation !== 'UPDATE' || oldObject === null || extraction.status === 'error')
     return undefined
   if (object === oldObject) return { images: NO_CHANGE, unchanged: subject }
-  const unchanged = subjectOf({ ...request, object: oldObject }, subject)
+  const unchanged = viewOf({ ...request, object: oldObject }, subject)
   if (unchanged.extraction.status === 'error') return undefined
   const images = imageChange(unchanged.extraction.found.images, extraction.found.images)
   return { images, unchanged }
@@ -79,7 +79,7 @@ const NO_CHANGE: ImageChange = { added: new Set(), places: [], unpinned: [] }
  * False on DELETE: the images are those of an object that goes away, so nothing asks for their digests or for evidence, or no object from
  * before the policy could ever be deleted. The validations still decide.
  */
-export function runsImages({ request }: Subject): boolean {
+export function runsImages({ request }: RequestView): boolean {
   return request.operation !== 'DELETE'
 }
 
@@ -130,7 +130,7 @@ function requestValue(request: AdmissionRequest, object: JsonValue): Record<stri
   return value
 }
 
-function extractionOf(request: AdmissionRequest): Subject['extraction'] {
+function extractionOf(request: AdmissionRequest): RequestView['extraction'] {
   try {
     return { status: 'ok', found: extractImages(request) }
   } catch (error) {

@@ -24,7 +24,7 @@ import {
 import { upstreamNotes } from './upstream.ts'
 
 /** Something that is wrong, or that somebody should know. */
-export interface Finding extends Omit<PolicyFault, 'code'> {
+export interface Diagnostic extends Omit<PolicyFault, 'code'> {
   severity: 'error' | 'warning'
   code: PolicyFault['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
 }
@@ -34,7 +34,7 @@ export interface Linted {
   files: readonly TextFile[]
   /** Policies without a fault; variants for controllers are not counted. */
   policies: number
-  findings: readonly Finding[]
+  findings: readonly Diagnostic[]
 }
 
 /**
@@ -63,9 +63,9 @@ export async function lintFiles(
   const findings = [
     ...(config?.findings ?? []),
     ...unread,
-    ...loaded.faults.map((fault): Finding => ({ severity: 'error', ...fault })),
+    ...loaded.faults.map((fault): Diagnostic => ({ severity: 'error', ...fault })),
     ...[...loaded.warnings, ...upstreamNotes(files)].map(
-      (note): Finding => ({ severity: 'warning', ...note }),
+      (note): Diagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(paths.length > 0 || named === undefined
       ? []
@@ -80,7 +80,7 @@ export async function lintFiles(
 async function filesOf(
   folders: readonly string[],
   hasOtherFaults: boolean,
-): Promise<{ files: readonly TextFile[]; unread: readonly Finding[] }> {
+): Promise<{ files: readonly TextFile[]; unread: readonly Diagnostic[] }> {
   try {
     return { files: (await Promise.all(folders.map(readPolicyFiles))).flat(), unread: [] }
   } catch (thrown) {
@@ -108,7 +108,7 @@ async function usualOptions(): Promise<LoadOptions> {
 /** A config as it was read, or what is wrong with it. */
 async function lintConfig(
   file: string,
-): Promise<{ read: ConfigFiles | undefined; findings: Finding[] }> {
+): Promise<{ read: ConfigFiles | undefined; findings: Diagnostic[] }> {
   try {
     return { read: await readConfig(file), findings: [] }
   } catch (thrown) {
@@ -124,7 +124,7 @@ async function deploymentFindings(
   file: string,
   read: ConfigFiles | undefined,
   { policies, faults }: LoadedPolicies,
-): Promise<Finding[]> {
+): Promise<Diagnostic[]> {
   // A policy that is missing because of a fault of its own is told about once.
   if (read === undefined || faults.length > 0) return []
   const yaml = await readYaml(file)
@@ -145,9 +145,9 @@ async function deploymentFindings(
 /** A fault whose path is a place: `file:line:column`, and whose message begins with the path inside the file. */
 function placed(
   { path: place, message }: Fault,
-  severity: Finding['severity'],
-  code: Finding['code'],
-): Finding {
+  severity: Diagnostic['severity'],
+  code: Diagnostic['code'],
+): Diagnostic {
   const [, file = place, line = '0', column = '0'] = /^(.*):(\d+):(\d+)$/s.exec(place) ?? []
   const [, inside = '', rest = message] = /^([\w.[\]"-]+): (.*)$/s.exec(message) ?? []
   const at = { file, line: Number(line), column: Number(column), path: inside }
@@ -155,7 +155,7 @@ function placed(
 }
 
 /** By file, then by place; what is said twice of one place is said once. */
-function inOrder(findings: readonly Finding[]): Finding[] {
+function inOrder(findings: readonly Diagnostic[]): Diagnostic[] {
   const texts = new Map(findings.map((finding) => [JSON.stringify(finding), finding]))
   return [...texts.values()].sort(
     (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,
