@@ -3,6 +3,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { goJson, isJsonObject, JsonDouble, type JsonValue, parseJson } from '../../json.ts'
+import { withDoubles } from '../doubles.ts'
 import {
   any,
   double,
@@ -70,13 +71,6 @@ function unmarshal(text: string): CelResult {
     if (error instanceof AdmissionError) return new CelError(error.message)
     throw error
   }
-}
-
-function withDoubles(value: JsonValue): CelValue {
-  if (typeof value === 'number' || typeof value === 'bigint') return doubleOf(Number(value))
-  if (Array.isArray(value)) return value.map(withDoubles)
-  if (!isJsonObject(value)) return value
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withDoubles(item)]))
 }
 
 /** JSON as Go writes it: keys in order, `<`, `>` and `&` escaped, integral doubles without a fraction. */
