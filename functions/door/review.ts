@@ -8,7 +8,7 @@ import {
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
 import type { Engine, EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
-import { AdmissionError, type ErrorCode, toAdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type ErrorCode, publicFault, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
 import type { Body } from './body.ts'
@@ -152,9 +152,7 @@ export function late(): never {
 
 /** Nothing about the object is known, so it does not get in. The message of an internal fault stays in the log. */
 export function refusal(error: AdmissionError): Decision {
-  return error.code === 'INTERNAL'
-    ? errorDecision(new AdmissionError('INTERNAL', 'image verification failed internally'))
-    : errorDecision(error)
+  return errorDecision(publicFault(error))
 }
 
 /** Mutate decides nothing: without a patch the validate phase finds no seal and verifies for itself. */

@@ -2,7 +2,7 @@ import { applyPatch } from '../admission/patch.ts'
 import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
-import { type AdmissionError, toAdmissionError } from '../errors.ts'
+import { type AdmissionError, publicFault, toAdmissionError } from '../errors.ts'
 import {
   annotationOf,
   annotationPatch,
@@ -22,13 +22,7 @@ import { withEarlierWebhooks } from './hand-over/record.ts'
 import { sealFindings } from './hand-over/seal.ts'
 import type { Isolate } from './isolate.ts'
 import { inFirstWords, withPinningFailures } from './messages/explain.ts'
-import {
-  publicFault,
-  toRecord,
-  toResults,
-  unpinnedWarnings,
-  warningsOf,
-} from './messages/reporting.ts'
+import { toRecord, toResults, unpinnedWarnings, warningsOf } from './messages/reporting.ts'
 import { pinImages } from './pinning.ts'
 import { requireEvidence } from './required.ts'
 import type { Engine, EngineCall, EngineDecision } from './types.ts'

@@ -1,12 +1,13 @@
 import { errorDecision } from '../admission/response.ts'
 import type { Decision } from '../admission/types.ts'
 import type { AdmissionError } from '../errors.ts'
+import { publicFault } from '../errors.ts'
 import { decide } from '../policy/decide.ts'
 import { appliedPolicies } from './applied.ts'
 import type { Finding } from './evaluation.ts'
 import type { Inquiry } from './facts/inquiry.ts'
 import type { SealUse } from './hand-over/open.ts'
-import { publicFault, toRecord, toResults, warningsOf } from './messages/reporting.ts'
+import { toRecord, toResults, warningsOf } from './messages/reporting.ts'
 import type { EngineDecision } from './types.ts'
 
 /** The decision that follows from everything policies found about a request. `seal` says how its seal was used. */

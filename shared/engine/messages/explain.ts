@@ -1,6 +1,6 @@
 import { isKept } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { toAdmissionError } from '../../errors.ts'
+import { publicFault, toAdmissionError } from '../../errors.ts'
 import { annotationOf, OUTCOMES_ANNOTATION } from '../../outcome/annotation.ts'
 import type { Finding } from '../evaluation.ts'
 import type { Inquiry } from '../facts/inquiry.ts'
@@ -11,7 +11,6 @@ import type { EngineOptions } from '../isolate.ts'
 import type { PinningFailure } from '../pinning.ts'
 import type { EngineCall } from '../types.ts'
 import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
-import { publicFault } from './reporting.ts'
 
 /** The findings of the mutate phase: where a policy has no digest to go by, the reason is why there is none. */
 export function withPinningFailures(

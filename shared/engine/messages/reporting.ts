@@ -1,4 +1,3 @@
-import { AdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits.ts'
 import type { FailedImage, PolicyResult } from '../../policy/decide.ts'
@@ -103,13 +102,6 @@ function withoutDigests(reason: string): string {
   return reason
     .replace(/@sha256:[0-9a-f]{64}/g, '')
     .replace(/(sha256[:-][0-9a-f]{7})[0-9a-f]{57}/g, '$1…')
-}
-
-/** The fault as callers may see it: the text of one that nobody expected could hold anything, so it stays in the log. */
-export function publicFault(error: AdmissionError): AdmissionError {
-  return error.code === 'INTERNAL'
-    ? new AdmissionError('INTERNAL', 'image verification failed internally')
-    : error
 }
 
 /** The engine's part of a decision's log line: as much of it as a line may hold, and how much is missing. */
