@@ -13,7 +13,7 @@ import {
   POLICY_BUNDLE_TIMEOUT_MS,
   POLICY_BUNDLE_WAIT_MS,
 } from '#shared/limits.ts'
-import { wait, withTimeout } from '#shared/registry/timeout.ts'
+import { wait, withTimeout } from '#shared/timeout.ts'
 import { type Accepted, acceptPayload, checkExpiry, isNewer } from './accept.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleFault } from './faults.ts'

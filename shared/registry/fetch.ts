@@ -2,10 +2,10 @@ import { type Bytes, fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { MAX_ERROR_BYTES, MAX_REDIRECTS, MAX_TRIES, REGISTRY_RETRY_DELAY_MS } from '../limits.ts'
 import type { FetchPort } from '../ports.ts'
+import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readBody, readStart } from './body.ts'
 import type { Silence } from './silence.ts'
-import { wait, withTimeout } from './timeout.ts'
 
 /** What one review brings to every call: its end, its share of connections, its count. */
 export interface CallContext {

@@ -1,8 +1,8 @@
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { MAX_QUEUED_EVENTS, MAX_TRIES, SINK_PAUSE_MS, SINK_TIMEOUT_MS } from '#shared/limits.ts'
 import type { LogPort } from '#shared/ports.ts'
-import { withTimeout } from '#shared/registry/timeout.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'
+import { withTimeout } from '#shared/timeout.ts'
 import { DeliveryError, type Sink } from './delivery.ts'
 
 /** What a queue runs with. */

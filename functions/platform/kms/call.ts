@@ -1,5 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { KMS_BACKOFF_MS, MAX_TRIES } from '#shared/limits.ts'
+import { wait, withTimeout } from '#shared/timeout.ts'
 import type { KmsFault } from './aws-error.ts'
 
 /** One operation of a key service: what it is, how it is sent, and what its errors mean. */
@@ -10,7 +11,7 @@ export interface KmsCall<T> {
   signal: AbortSignal
   /** One try without an answer, milliseconds. */
   timeoutMs: number
-  send(signal: AbortSignal): Promise<T>
+  send: (signal: AbortSignal) => Promise<T>
   describe(thrown: unknown): KmsFault
 }
 
@@ -21,25 +22,19 @@ export interface KmsCall<T> {
 export async function callKms<T>(call: KmsCall<T>): Promise<T> {
   for (let tries = 1; ; tries++) {
     try {
-      call.signal.throwIfAborted()
-      const either = AbortSignal.any([call.signal, AbortSignal.timeout(call.timeoutMs)])
-      return await orAborted(call.send(either), either)
+      return await withTimeout(call.signal, call.timeoutMs, call.doing, call.send, timedOut)
     } catch (thrown) {
       const { error, retry } = toFault(thrown, call)
       if (!retry || tries >= MAX_TRIES) throw error
-      await pause(call.signal)
+      // If the request ends during the pause, the next try reports it.
+      await wait(KMS_BACKOFF_MS * (1 + Math.random() / 2), call.signal).catch(() => undefined)
     }
   }
 }
 
-/** The promise, or a rejection as soon as the signal ends: credential providers know no signal. */
-function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = () => reject(signal.reason)
-    if (signal.aborted) stop()
-    signal.addEventListener('abort', stop, { once: true })
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', stop))
-  })
+/** The platform's own error for a timeout, which `describe` knows by its name. */
+function timedOut(): Error {
+  return new DOMException('The operation was aborted due to timeout', 'TimeoutError')
 }
 
 function toFault(
@@ -54,18 +49,4 @@ function toFault(
   }
   const { code, reason, retry } = describe(thrown)
   return { error: new AdmissionError(code, `${doing}: ${reason}`, { cause: thrown }), retry }
-}
-
-/** A short wait with jitter, over at once when the signal ends. */
-function pause(signal: AbortSignal): Promise<void> {
-  const ms = KMS_BACKOFF_MS * (1 + Math.random() / 2)
-  return new Promise((resolve) => {
-    const end = () => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', end)
-      resolve()
-    }
-    const timer = setTimeout(end, ms)
-    signal.addEventListener('abort', end)
-  })
 }

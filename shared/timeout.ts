@@ -1,19 +1,21 @@
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError } from './errors.ts'
 
 /**
- * What `run` gives, unless the request ends or the time of the call is over first. Does not rely on the platform to honour
- * the signal it is handed.
+ * The result of `run`. Throws `DEADLINE_EXCEEDED` when the request ends first, and what `timedOut`
+ * makes when `timeoutMs` passes first. Does not rely on `run` to honour its signal: credential
+ * providers, for one, take none.
  */
 export async function withTimeout<T>(
   outer: AbortSignal,
   timeoutMs: number,
   what: string,
   run: (signal: AbortSignal) => Promise<T>,
+  timedOut: (what: string, timeoutMs: number) => Error = noAnswer,
 ): Promise<T> {
   if (outer.aborted) throw deadlineExceeded(what)
   const controller = new AbortController()
   const end = (): void => controller.abort(deadlineExceeded(what))
-  const timer = setTimeout(() => controller.abort(noAnswer(what, timeoutMs)), timeoutMs)
+  const timer = setTimeout(() => controller.abort(timedOut(what, timeoutMs)), timeoutMs)
   outer.addEventListener('abort', end, { once: true })
   try {
     return await Promise.race([run(controller.signal), aborted(controller.signal)])
