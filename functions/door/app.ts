@@ -35,6 +35,8 @@ export interface Transport {
   body?: string | Bytes | undefined
   /** Milliseconds that the request has waited before it came here. */
   waitedMs?: number | undefined
+  /** Set where no valid policies are at hand: the review fails with this error, unevaluated. */
+  refused?: AdmissionError | undefined
   /** Takes what goes on after the answer; without it that goes on by itself. */
   afterAnswer?: AfterAnswer | undefined
 }
@@ -71,8 +73,8 @@ type Route =
 /** Answers ImageReviews, for every cluster that asks for them. */
 export interface ImageReviews {
   policiesOf(cluster: ClusterConfig): Pick<Call, 'granted' | 'exceptions' | 'policySet'>
-  /** Never throws. `refused` is why the call is denied whatever it says. */
-  answer(call: Call, refused: AdmissionError | undefined): Promise<ReviewAnswer>
+  /** Never throws. */
+  answer(call: Call): Promise<ReviewAnswer>
 }
 
 /** A call as it is logged. */
@@ -187,7 +189,7 @@ class Desk {
     const endsAt = now() + timeoutMs + DEADLINE_RESERVE_MS
     const leave = this.#underWay.enter(access.cluster, now(), endsAt)
     try {
-      const refused = leave === undefined ? tooMany(access.cluster) : undefined
+      const refused = leave === undefined ? tooMany(access.cluster) : c.env?.refused
       const { call, answer } = await this.#answerCall(c, access.cluster, route, deadline, refused)
       const trace = traceId(c.req.header('traceparent'))
       const course: Course = { started, ended: now(), timeoutMs, trace }
@@ -252,20 +254,18 @@ class Desk {
       ...(cluster.mode && { mode: cluster.mode }),
       body: await this.#body(c, deadline, most),
       deadline,
+      refused,
     }
     if (route.phase === 'image-review') {
       const reviews = await route.load()
       const call: Call = { ...every, phase: route.phase, ...reviews.policiesOf(cluster) }
-      return { call, answer: await reviews.answer(call, refused) }
+      return { call, answer: await reviews.answer(call) }
     }
     const { phase, scope, flow } = route
     const { names, ...granted } = this.#policiesOf(cluster)
     const policies = namedPolicies(c.req.path)
     const call: ReviewCall = { ...every, phase, scope, policies, ...granted, known: names[scope] }
-    return {
-      call,
-      answer: await answerReview(refused === undefined ? flow : refusing(refused), call),
-    }
+    return { call, answer: await answerReview(flow, call) }
   }
 
   #policiesOf(cluster: ClusterConfig): ClusterPolicies {
@@ -295,10 +295,4 @@ function tooMany({ name }: ClusterConfig): AdmissionError {
     'TOO_MANY_REVIEWS',
     `cluster ${name} has as many reviews under way as limits.concurrentReviews allows; try again`,
   )
-}
-
-function refusing(error: AdmissionError): Flow {
-  return async () => {
-    throw error
-  }
 }

@@ -39,7 +39,7 @@ export function createImageReviews({
       known.set(cluster, found)
       return found
     },
-    answer: (call, refused) => answerImageReview(decide, call, refused),
+    answer: (call) => answerImageReview(decide, call),
   }
 }
 
@@ -53,14 +53,10 @@ function grantedTo(cluster: ClusterConfig, deployment: Deployment, hash: HashPor
  * The answer to one ImageReview: HTTP 200 whatever happened, because the API server hands anything else to `defaultAllow`, which may let every
  * image in. So what cannot be read, what is too large and what came too late is a denial. Never throws.
  */
-async function answerImageReview(
-  decide: DecideImageReview,
-  call: Call,
-  refused: AdmissionError | undefined,
-): Promise<ReviewAnswer> {
+async function answerImageReview(decide: DecideImageReview, call: Call): Promise<ReviewAnswer> {
   // The API server names no review; this is what logs and events know it by.
   const uid = crypto.randomUUID()
-  const { request, reached, error } = await reach(decide, call, refused, uid)
+  const { request, reached, error } = await reach(decide, call, uid)
   const decision = ruled(reached, { policySet: call.policySet, mode: call.mode })
   // An ImageReview is JSON by construction; interfaces just have no index signature.
   const text = stringifyJson(toImageReview(decision) as unknown as JsonValue)
@@ -76,8 +72,7 @@ interface Reached {
 
 async function reach(
   decide: DecideImageReview,
-  { cluster, granted, exceptions, body, deadline }: Call,
-  refused: AdmissionError | undefined,
+  { cluster, granted, exceptions, body, deadline, refused }: Call,
   uid: string,
 ): Promise<Reached> {
   let request: AdmissionRequest | undefined

@@ -31,6 +31,8 @@ export interface Call extends Omit<EngineCall, 'signal' | 'scope' | 'policies'> 
   /** `audit`: nothing is denied. */
   mode?: 'enforce' | 'audit'
   deadline: Deadline
+  /** Why the call fails without being evaluated: too many at once, or no policies to go by. */
+  refused: AdmissionError | undefined
 }
 
 /** One call of a webhook, and about which policies. */
@@ -123,7 +125,7 @@ function denialOf(text: string): Partial<Decision> {
 async function decide(
   flow: Flow,
   request: AdmissionRequest,
-  { phase, deadline, cluster, scope, policies, granted, exceptions }: ReviewCall,
+  { phase, deadline, cluster, scope, policies, granted, exceptions, refused }: ReviewCall,
 ): Promise<{ decision: EngineDecision; error?: AdmissionError }> {
   const { signal, timeMs } = deadline
   const call: EngineCall = {
@@ -136,6 +138,7 @@ async function decide(
     ...(exceptions && { exceptions }),
   }
   try {
+    if (refused !== undefined) throw refused
     // A flow that throws at once must not throw past the catch below.
     const work = (async () => flow(request, call))()
     return { decision: await deadline.race(work, late) }

@@ -58,7 +58,6 @@ class PolicyKeeper implements Keeper {
   readonly #settings: PolicyBundleConfig
   readonly #key: BundleKey
   readonly #embedded: App
-  readonly #nothing: App
   readonly #now: () => number
   #inUse: InUse | undefined
   /** When what counts was confirmed last, or when this isolate began. */
@@ -76,7 +75,6 @@ class PolicyKeeper implements Keeper {
     this.#settings = settings
     this.#key = bundleKey(settings, deployment.config, platform)
     this.#embedded = assemble(deployment, flows)
-    this.#nothing = assemble(deployment, refusing(flows))
     this.#now = platform.now ?? Date.now
     this.#confirmedAt = this.#now()
   }
@@ -92,7 +90,11 @@ class PolicyKeeper implements Keeper {
       else if (this.#looked === undefined) await this.#othersLook(waitMs(request, transport))
     }
     const waitedMs = this.#now() - started
-    const response = await this.#app().fetch(request, { ...transport, waitedMs })
+    const isStrict = this.#settings.onUnavailable === 'deny'
+    const refused = isStrict && this.#lacksPolicies(this.#now()) ? unprovided() : undefined
+    // An expired bundle is not named in the answer as what it rests on.
+    const app = refused === undefined ? this.#app() : this.#embedded
+    const response = await app.fetch(request, { ...transport, waitedMs, refused })
     if (look !== undefined) {
       const elapsed = this.#now() - started
       transport?.afterAnswer?.(look, timeLeftMs({ timeout: timeoutOf(request), waitedMs: elapsed }))
@@ -102,9 +104,7 @@ class PolicyKeeper implements Keeper {
 
   /** What answers a request that comes now, to its end. */
   #app(): App {
-    const isStrict = this.#settings.onUnavailable === 'deny'
-    if (this.#inUse === undefined) return isStrict ? this.#nothing : this.#embedded
-    return isStrict && this.#isExpired(this.#now()) ? this.#nothing : this.#inUse.app
+    return this.#inUse?.app ?? this.#embedded
   }
 
   #isExpired(now: number): boolean {
@@ -212,30 +212,6 @@ class PolicyKeeper implements Keeper {
     const phase = phasesOf(flows)
     const ageMs = now - this.#confirmedAt
     platform.log(bundleRecord(outcome, { phase, ageMs, now, metrics }))
-  }
-}
-
-/** Flows that find nothing out: what is asked of them is denied, as far as their phase denies. */
-function refusing({ mutate, validate, imageReviews }: Flows): Flows {
-  const refuse = () => async () => {
-    throw unprovided()
-  }
-  return {
-    ...(mutate && { mutate: refuse }),
-    ...(validate && { validate: refuse }),
-    ...(imageReviews && {
-      // Their answer is for the part that knows what API servers make of it.
-      imageReviews: (options) => {
-        const load = imageReviews(options)
-        return async () => {
-          const reviews = await load()
-          return {
-            policiesOf: (cluster) => reviews.policiesOf(cluster),
-            answer: (call, refused) => reviews.answer(call, refused ?? unprovided()),
-          }
-        }
-      },
-    }),
   }
 }
 
