@@ -1,4 +1,5 @@
-import { isJsonObject, JsonDouble, type JsonValue, setOwn } from '../json.ts'
+import { isJsonObject, type JsonValue, setOwn } from '../json.ts'
+import { double } from './values.ts'
 
 /** The value with every number a double, as Go has it when it reads JSON into an `any`. */
 export function withDoubles(value: JsonValue): JsonValue {
@@ -9,8 +10,4 @@ export function withDoubles(value: JsonValue): JsonValue {
   const out: { [key: string]: JsonValue } = {}
   for (const [key, member] of Object.entries(value)) setOwn(out, key, withDoubles(member))
   return out
-}
-
-function double(value: number): JsonValue {
-  return Number.isSafeInteger(value) ? new JsonDouble(value) : value
 }
