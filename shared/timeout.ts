@@ -18,7 +18,7 @@ export async function withTimeout<T>(
   const timer = setTimeout(() => controller.abort(timedOut(what, timeoutMs)), timeoutMs)
   outer.addEventListener('abort', end, { once: true })
   try {
-    return await Promise.race([run(controller.signal), aborted(controller.signal)])
+    return await untilAborted(run(controller.signal), controller.signal)
   } catch (thrown) {
     throw controller.signal.aborted ? controller.signal.reason : thrown
   } finally {
@@ -27,10 +27,12 @@ export async function withTimeout<T>(
   }
 }
 
-function aborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    if (signal.aborted) reject(signal.reason)
-    signal.addEventListener('abort', () => reject(signal.reason), { once: true })
+function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stop = () => reject(signal.reason)
+    if (signal.aborted) stop()
+    signal.addEventListener('abort', stop, { once: true })
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', stop))
   })
 }
 
@@ -41,7 +43,7 @@ export async function wait(ms: number, signal: AbortSignal): Promise<void> {
     timer = setTimeout(resolve, ms)
   })
   try {
-    await Promise.race([over, aborted(signal)])
+    await untilAborted(over, signal)
   } finally {
     clearTimeout(timer)
   }

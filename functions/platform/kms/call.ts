@@ -20,14 +20,16 @@ export interface KmsCall<T> {
  * one that takes too long is not. Throws `KMS_REFUSED`, `KMS_UNAVAILABLE`, or `DEADLINE_EXCEEDED` when the request ended.
  */
 export async function callKms<T>(call: KmsCall<T>): Promise<T> {
+  // A signal of its own: Node warns past ten listeners on one, and a request may ask for more keys.
+  const signal = AbortSignal.any([call.signal])
   for (let tries = 1; ; tries++) {
     try {
-      return await withTimeout(call.signal, call.timeoutMs, call.doing, call.send, timedOut)
+      return await withTimeout(signal, call.timeoutMs, call.doing, call.send, timedOut)
     } catch (thrown) {
       const { error, retry } = toFault(thrown, call)
       if (!retry || tries >= MAX_TRIES) throw error
       // If the request ends during the pause, the next try reports it.
-      await wait(KMS_BACKOFF_MS * (1 + Math.random() / 2), call.signal).catch(() => undefined)
+      await wait(KMS_BACKOFF_MS * (1 + Math.random() / 2), signal).catch(() => undefined)
     }
   }
 }

@@ -1,0 +1,29 @@
+import { getEventListeners } from 'node:events'
+import { describe, expect, test } from 'vitest'
+import { wait, withTimeout } from '#shared/timeout.ts'
+
+const never = () => new Promise<never>(() => undefined)
+
+describe('timeouts', () => {
+  test.each([
+    { name: 'a pause', use: (signal: AbortSignal) => wait(0, signal) },
+    { name: 'a call', use: (signal: AbortSignal) => withTimeout(signal, 1000, 'x', async () => 1) },
+  ])('$name that has ended leaves no listener on the signal', async ({ use }) => {
+    const { signal } = new AbortController()
+    await use(signal)
+    expect(getEventListeners(signal, 'abort')).toEqual([])
+  })
+
+  test('work that ignores its signal ends with the request', async () => {
+    const request = new AbortController()
+    const call = withTimeout(request.signal, 60_000, 'x', never)
+    request.abort()
+    await expect(call).rejects.toMatchObject({ code: 'DEADLINE_EXCEEDED' })
+  })
+
+  test('work that ignores its signal ends with the error that the caller names', async () => {
+    const error = new Error('too slow')
+    const call = withTimeout(new AbortController().signal, 0, 'x', never, () => error)
+    await expect(call).rejects.toBe(error)
+  })
+})
