@@ -20,13 +20,13 @@ export interface Chain {
   pos: [number, number]
   rootPos: [number, number]
   steps: readonly ChainStep[]
-  /** The chain is what `has()` asks about. */
+  /** The chain is the argument of `has()`. */
   test: boolean
 }
 
 /**
- * The chains rooted at a variable, as long as each one is, in source order. Loop variables of that name are not the
- * variable. A chain a macro has copied is there once.
+ * The maximal chains rooted at a variable, in source order. Chains of a loop variable that shadows
+ * it are left out, and a chain that a macro has duplicated is listed once.
  */
 export function chainsOf(ast: Node, root: string): Chain[] {
   const found = new Map<string, Chain>()
@@ -34,7 +34,7 @@ export function chainsOf(ast: Node, root: string): Chain[] {
   return [...found.values()].sort((a, b) => a.pos[0] - b.pos[0] || b.pos[1] - a.pos[1])
 }
 
-/** The chains of a variable, also where it is written `.object`, which no loop variable hides. */
+/** `chainsOf`, plus the chains written with a leading dot (`.object`), which escapes shadowing. */
 export function allChainsOf(ast: Node, root: string): Chain[] {
   return [...chainsOf(ast, root), ...chainsOf(ast, `.${root}`)]
 }
@@ -60,7 +60,7 @@ function collect(node: Node, root: string, found: Map<string, Chain>): void {
   collect(node.result, root, found)
 }
 
-/** The node as a chain; undefined when something else than a variable is at its start. */
+/** The node as a chain; undefined when it is not rooted at an identifier. */
 function chainOf(node: Node): Chain | undefined {
   const steps: ChainStep[] = []
   let at = node
@@ -92,7 +92,7 @@ function keyOf(node: Node): string | undefined {
   return 'int' in node.value ? node.value.int : undefined
 }
 
-/** The computed parts of a chain, where other chains may be. */
+/** The computed indices of a chain, which may contain further chains. */
 function indicesOf(node: Node): Node[] {
   const indices: Node[] = []
   let at = node

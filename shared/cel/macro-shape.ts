@@ -2,7 +2,10 @@ import type { FoldNode, Node } from './ast.ts'
 
 type Call = Extract<Node, { k: 'call' }>
 
-/** What a standard macro does, recognised from its fold: the parts that are the user's, and the calls the macro made. */
+/**
+ * A standard macro recognised from its fold: the user's subexpressions, and in `add` the generated
+ * call that extends the accumulator.
+ */
 export type MacroShape =
   | { kind: 'all'; predicate: Node }
   | { kind: 'exists'; predicate: Node }
@@ -10,8 +13,8 @@ export type MacroShape =
   | { kind: 'insert'; predicate: Node | undefined; entry: readonly Node[]; add: Call }
 
 /**
- * The macro a fold came from, when its loop can be run without the accumulator's own steps. Only folds whose accumulator no
- * expression can name are taken: then nothing but the macro's own steps reads it.
+ * The macro a fold was expanded from, if its loop can run without evaluating the accumulator
+ * expressions. Only accumulators named `@…` qualify, because user code cannot read those.
  */
 export function macroShape(node: FoldNode): MacroShape | undefined {
   if (!node.accuVar.startsWith('@') || !isAccu(node.result, node)) return undefined

@@ -1,6 +1,6 @@
 import { type Duration, Timestamp } from './values.ts'
 
-/** Nanoseconds. */
+/** One second in nanoseconds. */
 export const SECOND = 1_000_000_000n
 
 /** Quotient rounded down, so that remainders are never negative. */

@@ -9,7 +9,10 @@ import type {
   StructNode,
 } from './ast.ts'
 
-/** Where each node of one tree is reported when something is wrong with it: cel-go's place, such as an operator or a bracket. */
+/**
+ * Allocates the node ids of one tree and records the source offset at which each node's errors are
+ * reported. As in cel-go, that may be the node's operator or bracket rather than its start.
+ */
 export class Places {
   /** By node id. */
   readonly #nodes: number[] = []
@@ -42,7 +45,9 @@ export class Places {
   }
 }
 
-/** What macros build with: new nodes that have the range and the place of the macro call. */
+/**
+ * The node factory for macro expansion. New nodes get the range and error offset of the macro call.
+ */
 export class Builder {
   readonly #places: Places
   readonly #pos: [number, number]
@@ -87,7 +92,7 @@ export class Builder {
     return { k: 'fold', id: this.#id(), pos: this.#pos, ...parts }
   }
 
-  /** The same expression once more, with ids of its own. */
+  /** A deep copy with fresh ids. */
   copy(node: Node): Node {
     const id = this.#places.add(this.#places.of(node))
     switch (node.k) {
@@ -165,7 +170,7 @@ export function countNodes(node: Node, limit: number): number {
   return count
 }
 
-/** Calls `visit` for every node of the tree, each before what is under it; `ancestors` end with its parent. */
+/** Visits every node in pre-order; the last of `ancestors` is the node's parent. */
 export function walk(
   node: Node,
   visit: (node: Node, ancestors: readonly Node[]) => void,

@@ -2,8 +2,9 @@ import type { JsonValue } from '../json.ts'
 import type { Node } from './ast.ts'
 
 /**
- * The seams of the CEL layer: source → parse → check → plan → evaluate. A checked expression is plain JSON, so it can be
- * compiled at build time, shipped, and run where neither parser nor checker is loaded; it gives the same value at the same cost.
+ * The types shared by the stages of CEL: source → parse → check → plan → evaluate. A checked
+ * expression is plain JSON, so it can be compiled at build time and run without parser or checker,
+ * with the same value and cost.
  */
 
 /** The environment an expression is checked in. `kubernetes`: as the API server; `kyverno`: as Kyverno's image policies; `spec`: cel-go's own. */
@@ -12,7 +13,7 @@ export type Profile = 'kubernetes' | 'kyverno' | 'spec'
 /** A type by its CEL spelling: `bool`, `int`, `string`, `dyn`, `list(string)`, `map(string, list(string))`, `optional_type(int)`, an object or opaque type by name. */
 export type TypeName = string
 
-/** A parse or check fault at a place in the source. */
+/** A parse, check or planning (`program`) error with its source position. */
 export interface Issue {
   phase: 'parse' | 'check' | 'program'
   message: string
@@ -24,7 +25,7 @@ export interface Issue {
   column: number
 }
 
-/** A checked expression: JSON all the way down. */
+/** A type-checked expression, serialisable as JSON. */
 export interface CheckedExpression {
   source: string
   /** The checked result type. */
@@ -40,9 +41,9 @@ export type CompileResult =
   | { ok: false; issues: readonly Issue[] }
 
 /**
- * A host call made while a program runs. It answers at once with a value, or with `pending` when the answer is not known
- * yet: the program then sees an error value (which `&&`, `||` and macros absorb), and the caller settles what is
- * pending and runs the program again.
+ * A call from a running program to its host. The host answers synchronously, with `pending` if it
+ * has no result yet. The program then sees an error value (which `&&`, `||` and macros may absorb),
+ * and the caller resolves the pending calls and runs the program again.
  */
 export interface HostCall {
   /** Name of the function, such as `verifyImageSignatures`. */
@@ -71,11 +72,14 @@ export interface Regex {
   test(text: string): boolean
   /** Every leftmost match in order: `[whole, group1, …]`, an absent group is undefined. */
   matches(text: string, limit?: number): (string | undefined)[][]
-  /** Every match replaced, or the first `limit`; in the replacement `\\1` is a group and `\\\\` a backslash. Throws when it is malformed. */
+  /**
+   * Replaces every match, or the first `limit`. In the replacement, `\1` is a group and `\\` a
+   * backslash. Throws when the replacement is malformed.
+   */
   replace(text: string, replacement: string, limit?: number): string
 }
 
-/** Cost that several evaluations draw from together; `spent` grows as they run. */
+/** A cost budget shared by several evaluations; `spent` grows as they run. */
 export interface Budget {
   readonly limit: number
   spent: number

@@ -27,16 +27,16 @@ export type CelValue =
   | CelValue[]
   | { [key: string]: CelValue }
 
-/** What an evaluation step gives: a value, or an error that travels as a value. */
+/** The result of a step. Errors are returned as values, not thrown. */
 export type CelResult = CelValue | CelError
 
-/** The base of every class that is a CEL value; whatever object is not one of these is a plain JSON map. */
+/** The base class of CEL values that have no JSON or built-in JavaScript representation. */
 export abstract class CelObject {
   /** The name `type()` gives. */
   abstract readonly type: string
 }
 
-/** A fault of one evaluation step. `&&`, `||`, `?:` and macros decide whether it becomes the result. */
+/** An evaluation error. `&&`, `||`, `?:` and macros decide whether it becomes the result. */
 export class CelError {
   readonly message: string
   constructor(message: string) {
@@ -58,7 +58,7 @@ export class Uint extends CelObject {
 export class Timestamp extends CelObject {
   readonly type = 'google.protobuf.Timestamp'
   readonly ns: bigint
-  /** Offset of the zone it was written in, seconds: it shows in the timestamp's text and nowhere else. */
+  /** The UTC offset it was written with, in seconds. Affects only the conversion to a string. */
   readonly offset: number
   constructor(ns: bigint, offset = 0) {
     super()
@@ -100,9 +100,9 @@ export class Optional extends CelObject {
 /** `optional.none()`. */
 export const NONE = new Optional(undefined)
 
-/** A value that only its library looks into: an IP, a quantity, an attestor. */
+/** A value that only its own library can inspect: an IP, a quantity, an attestor. */
 export abstract class Opaque extends CelObject {
-  /** What stands for the value outside CEL: in host calls, in JSON, in text. */
+  /** The value's string form, used in host calls, JSON and messages. */
   abstract readonly key: string
   /** CEL equality with a value of the same `type`. */
   equals(other: Opaque): boolean {
@@ -118,14 +118,14 @@ export abstract class Opaque extends CelObject {
   }
 }
 
-/** Lists up to this many elements are copied when they are added, longer ones are kept as their two halves. */
+/** Concatenations of up to this many elements are copied; longer ones become a `Concat`. */
 const COPIED = 64
-/** Longest list that is ever copied together, elements: more than any budget can pay for looking at. */
+/** The most elements a `Concat` is flattened to: more than any cost budget can traverse. */
 const MAX_LIST = 10_000_000
 
 /**
- * The sum of two long lists. Adding costs 1 whatever the lengths, so it must not copy: what reads the elements one by one
- * walks the halves, and only what needs them all at once copies them together, once.
+ * A lazy concatenation of two lists. `+` on lists costs 1 whatever their lengths, so it must not
+ * copy. Iteration and indexing walk the halves; only `flat` copies, once.
  */
 export class Concat extends CelObject {
   readonly type = 'list'
@@ -174,10 +174,8 @@ export class Concat extends CelObject {
   }
 }
 
-/** A list as it comes: an array, or the sum of two lists. */
 export type CelList = CelValue[] | Concat
 
-/** True for a list. */
 export function isList(value: CelResult): value is CelList {
   return Array.isArray(value) || value instanceof Concat
 }
@@ -188,7 +186,7 @@ export function elementsOf(value: CelResult): CelValue[] | undefined {
   return value instanceof Concat ? value.flat() : undefined
 }
 
-/** The sum of two lists. */
+/** `a + b` on lists. */
 export function concatLists(a: CelList, b: CelList): CelList {
   if (a.length === 0) return b
   if (b.length === 0) return a
@@ -212,7 +210,9 @@ type PlainKey = string | number | bigint | boolean
 export class CelMap extends CelObject {
   readonly type = 'map'
   readonly #plain = new Map<PlainKey, CelValue>()
-  /** Entries whose key a JavaScript Map would not tell apart or not find again: uint, double, anything else. */
+  /**
+   * Entries whose key a JavaScript Map cannot compare by CEL's rules: uint, double and the rest.
+   */
   #other: Map<string, [CelValue, CelValue]> | undefined
 
   get size(): number {
@@ -225,7 +225,7 @@ export class CelMap extends CelObject {
     return this.#other?.get(otherKey(key))?.[1]
   }
 
-  /** The value CEL finds under this key: numbers find each other across int and uint when nothing is lost. */
+  /** CEL's map lookup: a numeric key also matches an int or uint key of the same value. */
   find(key: CelValue): CelValue | undefined {
     const found = this.own(key)
     if (found !== undefined || this.size === 0) return found
@@ -288,23 +288,21 @@ export const INT_MIN = -(2n ** 63n)
 export const INT_MAX = 2n ** 63n - 1n
 export const UINT_MAX = 2n ** 64n - 1n
 
-/** The int of an in-range bigint in its one representation. */
+/** The canonical representation of an in-range int: a number if it is safe, else a bigint. */
 export function normalInt(value: bigint): number | bigint {
   const narrow = Number(value)
   return Number.isSafeInteger(narrow) ? narrow : value
 }
 
-/** The double of a JavaScript number in its one representation. */
+/** The canonical representation of a double: boxed if it would otherwise read as an int. */
 export function double(value: number): number | JsonDouble {
   return Number.isSafeInteger(value) ? new JsonDouble(value) : value
 }
 
-/** True for an int. */
 export function isInt(value: CelValue): value is number | bigint {
   return typeof value === 'number' ? Number.isSafeInteger(value) : typeof value === 'bigint'
 }
 
-/** True for a double. */
 export function isDouble(value: CelValue): value is number | JsonDouble {
   return typeof value === 'number' ? !Number.isSafeInteger(value) : value instanceof JsonDouble
 }
@@ -379,13 +377,13 @@ function objectTypeName(value: CelResult): string {
 }
 
 const SURROGATE = /[\ud800-\udfff]/
-/** Up to this many units a look at each is faster than asking for surrogates at all. */
+/** Up to this many code units, a loop is faster than the `SURROGATE` test. */
 const SHORT = 8
 
 /** Number of code points. */
 export function runeCount(text: string): number {
   let count = text.length
-  // Engines answer this for Latin-1 texts without reading them.
+  // JavaScript engines answer this test for Latin-1 strings without scanning them.
   if (count > SHORT && !SURROGATE.test(text)) return count
   for (let i = 0; i < text.length - 1; i++) {
     if ((text.charCodeAt(i) & 0xfc00) === 0xd800 && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00) {
@@ -450,7 +448,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return Math.sign(a.length - b.length)
 }
 
-/** A short text of a value for error messages and `join`: never meant to be parsed. */
+/** A short rendering of a value for error messages, not meant to be parsed. */
 export function debugText(value: CelResult): string {
   if (typeof value === 'string') return value
   if (value === null) return 'null'

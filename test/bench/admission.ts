@@ -21,7 +21,10 @@ import { type Bench, measure, type Row } from './measure.ts'
 
 const SIZES = [1, 3, 30]
 
-/** Both phases as the engine and as the whole door see them, beside reading and writing the same review as JSON. */
+/**
+ * Benchmarks both phases in the engine, and validate through the Lambda handler. The baseline
+ * parses and serialises the same review.
+ */
 export async function admissionRows(): Promise<Row[]> {
   const world = await createWorld()
   try {
@@ -102,7 +105,7 @@ function mutateBench(name: string, engine: Engine, object: JsonObject, runs = 20
 async function doorBench(engine: Engine, object: JsonObject): Promise<Bench> {
   const token = 'a'.repeat(32)
   const clusters = [{ name: 'prod', tokens: [toHex(await sha256(utf8(token)))], timeouts: {} }]
-  // The door reads nothing else of a deployment.
+  // The app reads nothing else of a deployment.
   const deployment = { config: { clusters }, policies: [], hash: 'bench' } as unknown as Parameters<
     typeof createApp
   >[0]['deployment']

@@ -1,11 +1,13 @@
 import type { JsonValue } from '#shared/json.ts'
 
-/** A kind of expression that policies are made of, and what it gives for `DEPLOYMENT`. */
+/** A typical policy expression and its value for `DEPLOYMENT`. */
 export interface Kind {
   name: string
   expression: string
   value: boolean | string
-  /** The expression with another pattern at every turn: nobody gains from having seen the last one. */
+  /**
+   * Varies the pattern on every iteration, so that no contender benefits from caching the last one.
+   */
   fresh?: (turn: number) => string
 }
 

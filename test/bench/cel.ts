@@ -10,10 +10,10 @@ import type { JsonValue } from '#shared/json.ts'
 import { DEPLOYMENT, KINDS, type Kind } from './cel-kinds.ts'
 import { geometricMean, perSecond, type Quick } from './measure.ts'
 
-/** An implementation of CEL: an expression becomes a program once, and the program gives its value any number of times. */
+/** A CEL implementation under comparison. */
 interface Contender {
   name: string
-  /** Everything that is done before the first value: parse, check, plan, as far as the implementation has them. */
+  /** Parses, checks and plans, as far as the implementation has those stages. */
   compile(expression: string): () => unknown
 }
 
@@ -24,7 +24,7 @@ export interface CelRow {
   evaluate: readonly (number | undefined)[]
 }
 
-/** What the issue asks for, as ratios in geometric mean over the kinds that both can run. */
+/** The speed targets, as the geometric mean of ratios over the kinds that both can run. */
 export const CEL_TARGETS = [
   { what: 'evaluate', beside: '@marcbachmann/cel-js', atLeast: 0.5 },
   { what: 'evaluate', beside: '@bufbuild/cel', atLeast: 5 },
@@ -36,7 +36,7 @@ export interface CelReport {
   rows: readonly CelRow[]
 }
 
-/** All contenders on all kinds, in turns. Throws when one of them gives a wrong value. */
+/** Measures all contenders on all kinds, interleaved. Throws when one returns a wrong value. */
 export async function celReport(): Promise<CelReport> {
   const contenders = [await countersign(), marc(), buf()]
   const runs = KINDS.flatMap((kind) => contenders.flatMap((contender) => runsOf(contender, kind)))
@@ -61,7 +61,7 @@ function runsOf(contender: Contender, kind: Kind): Quick[] {
   try {
     evaluate = contender.compile(expression)
   } catch {
-    // A syntax it does not have: the row stays empty there.
+    // Unsupported syntax: the contender's cell stays empty.
     return []
   }
   const got = evaluate()
@@ -116,7 +116,7 @@ function marc(): Contender {
 
 function buf(): Contender {
   const environment = celEnv()
-  // Its own type of inputs takes plain objects apart by hand; the library takes them as they are.
+  // The library accepts plain objects at run time, whatever its input type says.
   const bindings = { object: withBigInts(DEPLOYMENT) as CelInput }
   return {
     name: '@bufbuild/cel',
@@ -127,7 +127,9 @@ function buf(): Contender {
   }
 }
 
-/** What both others need before they can run anything: every int of the object as a bigint. Not part of what is measured. */
+/**
+ * Converts ints to bigints, which both other contenders require. Not included in the measurement.
+ */
 function withBigInts(value: JsonValue): unknown {
   if (typeof value === 'number') return BigInt(value)
   if (Array.isArray(value)) return value.map(withBigInts)

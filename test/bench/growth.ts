@@ -10,14 +10,20 @@ import {
 import { type Bench, measure, type Row } from './measure.ts'
 
 const SIZES = [1, 10, 100]
-/** A hundred policies and a hundred containers are more checks than a request may ask for. */
+/** Caps policies × containers: 100 × 100 would exceed a request's limit on checks. */
 const MOST_CHECKS = 1000
-/** Twenty policies and ten containers must take less, microseconds on Node 24, or on a slower machine less than so many times the baseline. */
+/**
+ * The target is met within `cpuUs` microseconds (on Node 24) or, on a slower machine, within
+ * `ratio` times the baseline.
+ */
 const TARGET = { policies: 20, containers: 10, cpuUs: 3000, ratio: 300 }
-/** A hundred times as much may take so many times as long: as much again as a hundred is for what the machine does beside. */
+/** The slowdown allowed for 100 times the input: linear, with a factor of two for noise. */
 const MOST_GROWTH = 200
 
-/** One sealed review by the number of policies and containers, beside reading and writing the largest object as JSON. */
+/**
+ * Benchmarks one sealed review by number of policies and containers. The baseline parses and
+ * serialises a ten-container Pod.
+ */
 export async function growthRows(): Promise<Row[]> {
   const world = await createWorld()
   try {
@@ -62,7 +68,7 @@ export async function growthRows(): Promise<Row[]> {
   }
 }
 
-/** What misses its target, or undefined. */
+/** Describes the first missed target, if any. */
 export function growthFault(rows: readonly Row[]): string | undefined {
   const cpuOf = (policies: number, containers: number) =>
     rows.find(({ name }) => name === `validate: ${policies} policies, ${containers} containers`)

@@ -1,4 +1,4 @@
-/** One measured thing: CPU of this process for one run, median over rounds, and how that compares with the baseline. */
+/** The result of one benchmark: the median CPU time of a run, and its ratio to the baseline. */
 export interface Row {
   name: string
   /** Microseconds of CPU, user and system, for one run. */
@@ -13,8 +13,7 @@ export type Bench = { name: string; run: () => unknown; note?: () => string; run
 const ROUNDS = 7
 
 /**
- * Rows for the benches, measured in turns (baseline, first, second, … and again), so that whatever else the machine does strikes
- * all of them alike.
+ * Measures the benchmarks in interleaved rounds, so that background load affects all of them alike.
  */
 export async function measure(baseline: Bench, benches: readonly Bench[]): Promise<Row[]> {
   const all = [baseline, ...benches]
@@ -38,16 +37,18 @@ async function cpuOf({ run, runs = 200 }: Bench): Promise<number> {
   return (user + system) / runs
 }
 
-/** Something far below a microsecond; it is told how many times it has run, so that it need not do the same thing twice. */
+/**
+ * A microbenchmark, far below a microsecond. It gets the iteration number so it can vary its input.
+ */
 export type Quick = { name: string; run: (turn: number) => unknown }
 
-/** CPU of one round of a Quick, microseconds: enough for the clock, little enough for many rounds. */
+/** CPU time per round, in microseconds: long enough for the clock, short enough for many rounds. */
 const QUICK_ROUND_US = 10_000
 const QUICK_ROUNDS = 21
-/** Rounds before the first one that counts: what is compiled on the fly is compiled by then. */
+/** Rounds that are discarded while the JIT compiler warms up. */
 const WARM_UP_ROUNDS = 6
 
-/** Runs per second of CPU, by name: the median over rounds, measured in turns as `measure` does. */
+/** Runs per CPU second, by name: the median of interleaved rounds. */
 export function perSecond(benches: readonly Quick[]): Map<string, number> {
   const counts = benches.map((bench) => runsFor(bench))
   const rates = benches.map((): number[] => [])
@@ -68,7 +69,7 @@ function runsFor(bench: Quick): number {
   }
 }
 
-/** What a run gave last: kept, so that none can be left out. */
+/** Receives every result, so that the optimiser cannot eliminate the calls. */
 export let kept: unknown
 
 function cpuOfRuns({ run }: Quick, runs: number): number {
@@ -78,7 +79,7 @@ function cpuOfRuns({ run }: Quick, runs: number): number {
   return user + system
 }
 
-/** The geometric mean; 0 of nothing. */
+/** The geometric mean; 0 for an empty list. */
 export function geometricMean(values: readonly number[]): number {
   const sum = values.reduce((total, value) => total + Math.log(value), 0)
   return values.length === 0 ? 0 : Math.exp(sum / values.length)

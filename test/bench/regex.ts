@@ -2,7 +2,7 @@ import { RE2JS } from 're2js'
 import { compileRegex } from '#shared/cel/regex/engine.ts'
 import { geometricMean, perSecond, type Quick } from './measure.ts'
 
-/** Patterns of policies, each with a short text that it is asked about. */
+/** Typical policy patterns, each with a short input. */
 const PATTERNS: readonly { name: string; pattern: string; text: string }[] = [
   {
     name: 'digest',
@@ -52,10 +52,10 @@ const PATTERNS: readonly { name: string; pattern: string; text: string }[] = [
 const DOINGS = ['compile', 'test', 'matches'] as const
 type Doing = (typeof DOINGS)[number]
 
-/** Our speed relative to re2js: what every pattern gives, by what is done with it. */
+/** Speed relative to re2js, by operation and pattern. */
 export type RegexReport = Readonly<Record<Doing, readonly { name: string; ratio: number }[]>>
 
-/** Both on all patterns, in turns. */
+/** Measures both engines on all patterns, interleaved. */
 export function regexReport(): RegexReport {
   const runs = PATTERNS.flatMap((each) => [...ours(each), ...theirs(each)])
   const rates = perSecond(runs)
@@ -93,7 +93,7 @@ function theirs({ name, pattern, text }: (typeof PATTERNS)[number]): Quick[] {
   ]
 }
 
-/** Prints the ratios; true when ours is no slower in geometric mean, whatever is done. */
+/** Prints the ratios; true when ours is no slower in geometric mean for every operation. */
 export function printRegex(report: RegexReport): boolean {
   console.log('\nRegular expressions, speed relative to re2js')
   console.log(`  ${''.padEnd(26)}${DOINGS.map((doing) => doing.padStart(10)).join('')}`)

@@ -9,10 +9,13 @@ import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import { ARTIFACT, ISSUER, type Json, SIGNED_AT, SUBJECT } from '#test/fakes/sigstore.ts'
 import { type Bench, measure, type Row } from './measure.ts'
 
-/** A keyless verification when its chain is known, in P-384 signatures: 5 ms where one takes 0.8 ms. */
+/**
+ * The target for a keyless verification with a cached chain, in P-384 verifications: 5 ms where one
+ * takes 0.8 ms.
+ */
 const KEYLESS_TARGET = 6
 
-/** Keyless verification beside one P-384 signature, which is the largest part of it that nobody can leave out. */
+/** Benchmarks keyless verification against one P-384 verification, its largest unavoidable part. */
 export async function signatureRows(): Promise<Row[]> {
   const pair = generateKeyPairSync('ec', { namedCurve: 'P-384' })
   const message = utf8('a message')

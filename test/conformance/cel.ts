@@ -6,12 +6,12 @@ import { sameTagged, type TaggedValue } from '#shared/cel/library/tagged.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { KUBERNETES_DEVIATIONS, SPEC_DEVIATIONS } from '#test/conformance/cel-deviations.ts'
 
-/** What a suite gave. A recorded deviation that passes counts as failed. */
+/** The totals of a suite. A recorded deviation that passes counts as failed. */
 export interface SuiteResult {
   passed: number
   failed: number
   known: number
-  /** Cases this implementation is not about. */
+  /** Cases that are out of scope for this implementation. */
   skipped: number
   failures: readonly { id: string; expected: string; got: string }[]
 }
@@ -25,7 +25,7 @@ interface Expected {
   varCost?: number
 }
 
-/** Beside these members, what `countersign cel` reads. */
+/** A case also has the members of a `countersign cel` request. */
 interface KubernetesCase {
   source: string
   expr: string
@@ -46,7 +46,7 @@ interface SpecCase {
   celgo?: { phase: string; type?: string; error?: string; cost?: number }
 }
 
-/** Counts what came out as expected, what did not, and what is recorded to come out differently. */
+/** Counts passes, failures and known deviations. */
 export class Tally {
   passed = 0
   failed = 0
@@ -59,7 +59,7 @@ export class Tally {
     this.#known = known
   }
 
-  /** Compares two texts of one outcome. */
+  /** Records one case by comparing its expected and actual outcome as strings. */
   record(id: string, expected: string, got: string): void {
     const deviates = this.#known.has(id)
     if ((expected === got) !== deviates) {
@@ -79,7 +79,7 @@ export class Tally {
 
 function read<T>(casesDir: string, file: string): T {
   const text = readFileSync(join(casesDir, 'cel', file), 'utf8')
-  // The folder describes the format; a file of another one fails the first case that reads it.
+  // The cases folder documents the format; a file in another one fails at its first case.
   return parseJson(text) as unknown as T
 }
 
@@ -151,7 +151,7 @@ function expectedText(expect: Expected): string {
   return [expect.phase, ...type, ...value, ...costs.map((cost) => `cost ${cost}`)].join(' ')
 }
 
-/** The same text as expected wherever the outcome is the same; it says of a record what the case says of it. */
+/** Renders an outcome like `expectedText`, with only the members that the case asserts. */
 function recordText(record: CelRecord, expect: Expected): string {
   const { phase, type, value, cost, varCost, error } = record
   if (phase === 'parse') return phase
@@ -168,7 +168,10 @@ function recordText(record: CelRecord, expect: Expected): string {
   return parts.join(' ')
 }
 
-/** The first fault; why a constant address is none is in each system's own words. */
+/**
+ * The first error, without the reason for an invalid address, which each implementation words
+ * differently.
+ */
 function checkText(error = ''): string {
   const [fault = ''] = error.split('\n')
   return `check ${fault.replace(/(invalid (?:ip|cidr) argument).*/, '$1')}`

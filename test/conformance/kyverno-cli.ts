@@ -26,8 +26,9 @@ const MESSAGE_CASE = 'test-image-validating-policy/empty-message'
 const CONTEXT_CASE = 'test-context-resource-ivpol/.kyverno-test'
 
 /**
- * Kyverno's own command line tests of image policies, run as `countersign test` runs them. What two of them check is in Kyverno's Go tests
- * and one names a file that is not among the cases: these get a test file and a resource here, outside of the tree.
+ * Runs Kyverno's CLI tests of image policies as `countersign test` does. Two have their
+ * expectations in Kyverno's Go tests and one names a missing resource file; those files are
+ * generated in a temporary copy.
  */
 export async function runKyvernoCli(casesDir: string): Promise<SuiteResult> {
   const material = await createMaterial()
@@ -44,7 +45,10 @@ export async function runKyvernoCli(casesDir: string): Promise<SuiteResult> {
   return tally.result()
 }
 
-/** Copies the cases into a folder, complete and with the material of this run in them; gives their test files. */
+/**
+ * Copies the cases to `work`, adds the missing files and substitutes this run's certificates and
+ * digests. Returns the test files.
+ */
 export function layOutCliCases(casesDir: string, work: string, material: Material): string[] {
   cpSync(path.join(casesDir, 'kyverno', 'cli'), work, { recursive: true })
   complete(work)
@@ -61,7 +65,7 @@ function filesIn(dir: string): string[] {
     .sort()
 }
 
-/** What the cases leave to Go tests, as test files. */
+/** Writes the test files and the resources that the cases lack. */
 function complete(work: string): void {
   const header = 'apiVersion: cli.kyverno.io/v1alpha1\nkind: Test\n'
   for (const [payload, result] of [
@@ -87,7 +91,10 @@ results:
   )
 }
 
-/** The resources that the context case names. Its policy wants a digest, as every policy that does not say otherwise. */
+/**
+ * A resource for the context case. The image is pinned because policies require a digest by
+ * default.
+ */
 function deployment(name: string): string {
   const env = name === 'positive' ? 'prod' : 'testing'
   return `apiVersion: apps/v1

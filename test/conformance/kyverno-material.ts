@@ -5,7 +5,7 @@ import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries, type Registries } from '#test/fakes/registries.ts'
 import { SOURCES } from '#test/fakes/runtime.ts'
 
-/** When everything is signed and reviewed, epoch milliseconds. */
+/** The time of all signing and verification, in epoch milliseconds. */
 export const NOW = SOURCES.now()
 
 const SUBJECT =
@@ -13,17 +13,14 @@ const SUBJECT =
 const ISSUER = 'https://token.actions.githubusercontent.com'
 const TEST_IMAGE = 'ghcr.io/kyverno/test-verify-image'
 
-/** Stands for the digest of the signed image in what is added to the cases here. */
+/** A placeholder for the signed image's digest in generated case files. */
 export const SIGNED_DIGEST = 'sha256:signed'
 
-/** The images of Kyverno's cases under their own names, signed here. */
+/** Fake registries that serve the images of Kyverno's cases, signed with test keys. */
 export interface Material {
   registries: Registries
   trustedRoot: string
-  /**
-   * A text of a case with what depends on who signed replaced: certificates by the one that signed here, and the digests of images by
-   * those that they have here. Nothing else is touched.
-   */
+  /** Replaces the certificates and image digests in a case file with those of this run. */
   substitute(text: string): string
   close(): Promise<void>
 }
@@ -47,7 +44,7 @@ export async function createMaterial(): Promise<Material> {
   }
 }
 
-/** What the cases say of each image is made true of it; gives the digests that cases name, and what they are here. */
+/** Publishes and signs each image as the cases expect. Returns the digest substitutions. */
 async function publishAll(
   registries: Registries,
   chain: readonly Minted[],
@@ -83,7 +80,7 @@ async function publishAll(
 
 const CERTIFICATE = /( *)-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g
 
-/** The text with every certificate replaced, each as far to the right as it was. */
+/** Replaces every certificate, preserving its indentation. */
 function withCertificate(text: string, pem: string): string {
   return text.replaceAll(CERTIFICATE, (_, indent: string) =>
     pem

@@ -1,6 +1,9 @@
 import type { JsonValue } from '#shared/json.ts'
 
-/** Where an object is not as expected, or undefined: members that are not expected do not matter, items of lists have to be as many. */
+/**
+ * Describes the first mismatch in a subset comparison, if any. Extra object members are ignored,
+ * but lists must have the same length.
+ */
 export function difference(
   expected: JsonValue,
   got: JsonValue | undefined,
@@ -14,7 +17,7 @@ export function difference(
     if (typeof got !== 'object' || got === null || Array.isArray(got))
       return told(expected, got, at)
     const entries = Object.entries(expected)
-    // An empty object is expected to be one.
+    // An empty object matches only an empty object.
     if (entries.length === 0 && Object.keys(got).length > 0) return told(expected, got, at)
     const members = got as Record<string, JsonValue>
     return firstOf(entries.map(([name, item]) => difference(item, members[name], `${at}.${name}`)))

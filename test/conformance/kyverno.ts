@@ -55,7 +55,7 @@ interface ReplayOptions {
   runtime: Runtime
 }
 
-/** One test folder. */
+/** Replays one Chainsaw test folder. */
 export class Replay {
   readonly #dir: string
   readonly #name: string
@@ -64,7 +64,7 @@ export class Replay {
   readonly #runtime: Runtime
   readonly #files: { name: string; text: string }[] = []
   #existing: JsonObject[] = []
-  /** Undefined until something is created under the policies there are. */
+  /** Undefined until policies have loaded successfully. */
   #cluster: Cluster | undefined
   #refused = false
 
@@ -77,7 +77,7 @@ export class Replay {
   }
 
   async run(): Promise<void> {
-    // What webhook configurations should look like is not what this replays.
+    // webhooks.ts covers the webhook configuration cases.
     if (this.#name.includes('webhook-configuration')) {
       this.#tally.skipped++
       return
@@ -138,7 +138,7 @@ export class Replay {
     const [, validating] = /^admission webhook "([^"]+)"/.exec(wanted ?? '') ?? []
     const { allowed, message } = await this.#cluster.create(
       { operation: 'CREATE', object },
-      // How webhooks are called is for their configuration: here the denial's own name is used.
+      // Webhook names are not under test here, so use the one in the expected denial.
       validating === undefined ? {} : { validating },
     )
     const expected = wanted ?? (error === undefined ? 'admitted' : 'denied')
@@ -180,7 +180,7 @@ export class Replay {
       const got = { autogen: JSON.parse(JSON.stringify(autogenStatus(policy))) }
       this.#compare(name, at(expected, 'status') ?? null, [got])
     } else if (kind === 'PolicyReport' && !this.#isBackground()) {
-      // Reports are ours, and so is the label that says whose they are.
+      // Labels are not compared: they name Countersign, not Kyverno, as the report's producer.
       const { metadata, ...report } = expected
       const owners = at(metadata, 'ownerReferences')
       const wanted = {
@@ -225,7 +225,7 @@ export class Replay {
     if (index >= 0) stored?.splice(index, 1)
   }
 
-  /** `kubectl apply -f policy.yaml` with what it prints. */
+  /** Replays a failing `kubectl apply -f policy.yaml` and compares its error output. */
   async #refuse(id: string, said: string): Promise<void> {
     const [object] = this.#documents('policy.yaml')
     const file = { name: 'policy.yaml', text: stringifyJson(object ?? {}) }
@@ -241,7 +241,7 @@ export class Replay {
     this.#tally.record(id, said.trim(), got)
   }
 
-  /** True for a policy that only background scans are about. */
+  /** True when a policy has admission disabled, so that only background scans apply it. */
   #isBackground(): boolean {
     return this.#files.some(
       ({ text }) => at(parseYaml(text)[0], 'spec', 'evaluation', 'admission', 'enabled') === false,
@@ -262,7 +262,10 @@ export class Replay {
   }
 }
 
-/** Kinds that nothing here makes: events of a cluster, and what Kyverno watches on its own. */
+/**
+ * Kinds whose assertions are skipped: cluster events and the output of Kyverno's background
+ * controllers.
+ */
 const NOT_HERE: readonly string[] = ['Event', 'GlobalContextEntry', 'PolicyReport']
 
 function at(value: JsonValue | undefined, ...steps: string[]): JsonValue | undefined {

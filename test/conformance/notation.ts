@@ -10,7 +10,9 @@ import { type Certificate, parseCertificate } from '#shared/signature/x509/certi
 import { certificatesFromPem } from '#shared/signature/x509/pem.ts'
 import type { SuiteResult } from '#test/conformance/cel.ts'
 
-/** What the layout holds, and what the others are about: an image that is not in the folder. */
+/**
+ * An envelope signs either the image in the folder's OCI layout or one that is not in the folder.
+ */
 const LAYOUT_IMAGE = 'layout'
 const OTHER_IMAGE: Descriptor = {
   mediaType: 'application/vnd.docker.distribution.manifest.v2+json',
@@ -18,7 +20,10 @@ const OTHER_IMAGE: Descriptor = {
   size: 528,
 }
 
-/** While the self-signed certificates of the ordinary envelopes are valid, and after the ones that last to 2033 are not. */
+/**
+ * The self-signed certificates are valid at `NOW`; those that last until 2033 have expired by
+ * `LATER`.
+ */
 const NOW = Date.parse('2026-01-01T00:00:00Z')
 const LATER = Date.parse('2040-01-01T00:00:00Z')
 
@@ -27,12 +32,17 @@ interface Envelope {
   image: Descriptor | typeof LAYOUT_IMAGE
   /** Certificate file of the signer; the one inside the envelope when the folder has none. */
   trust?: string
-  /** What it gives with certificates valid now demanded, and with a timestamp demanded instead. */
+  /**
+   * The expected verdict when certificates must be valid now, and when a timestamp is required
+   * instead.
+   */
   alone: 'verified' | 'rejected'
   timestamped: 'verified' | 'rejected'
 }
 
-/** What specs/signatures.md 1.5 and the names of the files say. */
+/**
+ * The expected verdicts follow from the Notary Project's verification rules and the files' names.
+ */
 const ENVELOPES: readonly Envelope[] = [
   { file: 'jws_signature.sig', image: LAYOUT_IMAGE, alone: 'verified', timestamped: 'rejected' },
   { file: 'cose_signature.sig', image: LAYOUT_IMAGE, alone: 'verified', timestamped: 'rejected' },
@@ -64,10 +74,13 @@ const ENVELOPES: readonly Envelope[] = [
   },
 ]
 
-/** Every how many bytes an envelope is touched once. */
+/** The distance in bytes between tampered positions. */
 const TAMPER_STEP = 13
 
-/** Real Notary Project envelopes: whom they are by, what they are about, when they were signed, and each of them touched. */
+/**
+ * Verifies real Notary Project envelopes: signer, signed artifact, signing time and tamper
+ * resistance.
+ */
 export async function runNotation(casesDir: string): Promise<SuiteResult> {
   const dir = join(casesDir, 'signatures', 'notation')
   const suite = new Suite(dir)
@@ -141,8 +154,8 @@ class Suite {
   }
 
   /**
-   * One bit of every so many bytes: either it is refused, or nothing that is signed was touched. Only unsigned headers and the
-   * certificates that a timestamp carries without needing them are such places.
+   * Flips one bit every `TAMPER_STEP` bytes. The envelope must be rejected unless the signed
+   * content is intact, which holds only for unsigned headers and a timestamp's unused certificates.
    */
   async #tamper(
     file: string,

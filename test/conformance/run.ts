@@ -6,8 +6,9 @@ import { runNotation } from './notation.ts'
 import { runSigstoreBundles } from './signatures.ts'
 import { runWebhooks } from './webhooks.ts'
 
-// Runs every suite over a folder of cases: `--cases DIR`, else ../shared/cases. One line per suite; exit 1 on any failure that is not a
-// recorded deviation, on any recorded deviation that passes and on a suite without a case; exit 2 where there is no folder of cases.
+// Runs every suite over the folder of cases given by `--cases DIR`, printing one line per suite.
+// Exits 1 on a failure that is not a recorded deviation, on a recorded deviation that passes and on
+// an empty suite. Exits 2 if the folder does not exist.
 
 const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>>> = {
   'cel/kubernetes.json': runCelKubernetes,
@@ -18,7 +19,7 @@ const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>
   'kyverno/cli': runKyvernoCli,
   'kyverno/webhooks': runWebhooks,
 }
-/** Failures printed per suite; the count is always whole. */
+/** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20
 
 const casesDir = argument('--cases') ?? '../shared/cases'

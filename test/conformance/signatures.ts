@@ -9,12 +9,14 @@ import type { BundleVerdict, SigstoreSigner } from '#shared/signature/sigstore/t
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import type { SuiteResult } from '#test/conformance/cel.ts'
 
-/** Whom the bundles are signed by unless their folder says otherwise. */
+/** The default signer identity, which a case's folder may override. */
 const ISSUER = 'https://token.actions.githubusercontent.com'
 const IDENTITY =
   'https://github.com/sigstore-conformance/extremely-dangerous-public-oidc-beacon/.github/workflows/extremely-dangerous-oidc-beacon.yml@refs/heads/main'
 
-/** Bundles of the Sigstore client conformance suite; those whose folder ends in `_fail` have to be refused. */
+/**
+ * The Sigstore bundles of the client conformance suite. Those in `*_fail` folders must be rejected.
+ */
 export async function runSigstoreBundles(casesDir: string): Promise<SuiteResult> {
   const dir = join(casesDir, 'signatures', 'sigstore-bundles')
   const failures: { id: string; expected: string; got: string }[] = []

@@ -9,7 +9,7 @@ import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { foldersWith } from '#test/conformance/kyverno.ts'
 import { withoutOurs } from '#test/shared/webhook/policies.ts'
 
-/** How Kyverno's own chart sets it up, where its cases were written. */
+/** The settings of Kyverno's Helm chart, which its cases assume. */
 const KYVERNO: WebhookOptions = {
   baseName: 'kyverno.svc',
   target: { kind: 'service', namespace: 'kyverno', name: 'kyverno-svc' },
@@ -29,7 +29,7 @@ const AGAIN =
   'IfNeeded: what another webhook changes after us is looked at again, instead of being verified by the validate phase alone'
 const MUTATING = 'MutatingWebhookConfiguration webhooks[0]'
 
-/** What comes out differently, and why. */
+/** The known deviations, with their reasons. */
 const DEVIATIONS: ReadonlyMap<string, string> = new Map([
   ...[
     'basic/single',

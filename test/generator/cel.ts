@@ -41,8 +41,8 @@ const INFIX: ReadonlySet<string> = new Set(
 )
 
 /**
- * Writes expressions of a wanted type, out of everything an environment declares: every function is used sooner or later. With
- * `flaws`, that share of the parts has a type that was not wanted.
+ * Generates expressions of a given type from all the functions an environment declares. `flaws` is
+ * the probability that a subexpression gets a random type instead.
  */
 export class ExpressionGenerator {
   readonly #random: Random
@@ -103,7 +103,7 @@ export class ExpressionGenerator {
     return this.#call(random.pick(calls), type, depth - 1)
   }
 
-  /** Something of which only the run knows the type: a selection from an object, or any value made dynamic. */
+  /** An expression for a `dyn` position: a selection from an object, or any scalar. */
   #dynamic(depth: number): string {
     const random = this.#random
     const roots = this.#inScope().filter(({ type }) => isDyn(type))
@@ -167,7 +167,7 @@ export class ExpressionGenerator {
     for (let i = 0; i < signature.variables; i++) {
       const variable = paramOf('', base + i)
       const known = substitution.apply(variable, false)
-      // What the result leaves open is a type that may be a key, so that maps of it are well-formed.
+      // Bind the remaining type variables to key types, so that maps over them are well-formed.
       if (known.kind === 'param') substitution.assignable(this.#random.pick(KEYS), variable)
     }
     const args = signature.args.map((arg) =>
@@ -274,7 +274,7 @@ export class ExpressionGenerator {
 const FIELDS: readonly string[] = ['.metadata', '.spec', '.labels', '.name', '.containers', '.a']
 const STEPS: readonly string[] = [...FIELDS, '.?spec', '["a"]', '[0]', '[?1]']
 
-/** Everything callable, without what only the parser may call. */
+/** All overloads, except the internal functions that only macros call. */
 function callsOf(environment: Environment): readonly Call[] {
   return [...environment.declarations()].flatMap(({ name }) => {
     if (name.includes('@') && name !== '@in') return []

@@ -5,14 +5,17 @@ import { mutate } from '#test/generator/mutate.ts'
 import { Random } from '#test/generator/random.ts'
 import { settingOf, VARIABLES } from '#test/generator/settings.ts'
 
-/** `sound`: of the wanted type throughout; `flawed`: a part here and there is not; `damaged`: hardly an expression any more. */
+/**
+ * `sound`: well-typed; `flawed`: some subexpressions are ill-typed; `damaged`: the source text is
+ * corrupted.
+ */
 export type Kind = 'sound' | 'flawed' | 'damaged'
 
 export const KINDS: readonly Kind[] = ['sound', 'flawed', 'damaged']
 
 const FLAWS: Readonly<Record<Kind, number>> = { sound: 0, flawed: 0.05, damaged: 0 }
 
-/** Random expressions and what became of them: the same for the same seed. */
+/** Random expressions with their outcomes, deterministic for a seed. */
 export async function* generate(
   profile: Profile,
   kind: Kind,

@@ -26,7 +26,7 @@ export interface Setting {
   activation: Activation
 }
 
-/** What became of an expression, and which invariants it broke: none, one hopes. */
+/** The outcome of an expression and the invariants it broke. */
 export interface Examined {
   source: string
   phase: 'parse' | 'check' | 'program' | 'ok' | 'eval'
@@ -37,10 +37,13 @@ export interface Examined {
   broken: readonly string[]
 }
 
-/** Cost a run may have here: enough for nearly everything, and quickly spent. */
+/** The cost limit: enough for nearly every expression, and quick to reach. */
 const LIMIT = 100_000
 
-/** Compiles and runs an expression in every way there is, and compares. */
+/**
+ * Compiles and runs an expression directly, reloaded from JSON and reprinted, and compares the
+ * results.
+ */
 export function examine(source: string, setting: Setting): Examined {
   const broken: string[] = []
   const expect = (holds: boolean, what: string) => {
@@ -114,7 +117,7 @@ function checkPrinted(source: string, { environment }: Setting, expect: Expect):
   expect(again.ok && sameTree(parsed.ast, again.ast), `printed as ${printed} it is another tree`)
 }
 
-/** Every issue is in the source, and can be shown. */
+/** Every issue has a consistent source position and can be formatted. */
 function checkIssues(source: string, issues: readonly Issue[], expect: Expect): void {
   expect(issues.length > 0, 'refused without an issue')
   for (const { offset, line, column, message } of issues) {
@@ -126,7 +129,7 @@ function checkIssues(source: string, issues: readonly Issue[], expect: Expect): 
   expect(formatIssues(source, issues).startsWith('ERROR: <input>:'), 'issues cannot be shown')
 }
 
-/** A run stops at the unit that is too much, and not before. */
+/** A run succeeds with a limit of exactly its cost, and stops with one unit less. */
 function checkLimits(outcome: RunResult, run: (limit: number) => RunResult, expect: Expect): void {
   if (outcome.kind === 'error' && outcome.code === 'cost') {
     expect(outcome.cost > LIMIT, `stopped at ${outcome.cost}`)
@@ -140,12 +143,12 @@ function checkLimits(outcome: RunResult, run: (limit: number) => RunResult, expe
   expect(short.kind === 'error' && short.code === 'cost', 'one unit less is enough as well')
 }
 
-/** True when the checker promised no more than the value keeps. */
+/** True when the value has the type that the checker inferred. */
 function conforms(value: CelValue, type: Type): boolean {
   if (isDyn(type) || type.kind === 'param') return true
   if (isOptional(type)) {
     const [inner] = type.params
-    // `or` hands on whatever its argument is, as cel-go does.
+    // `or` returns its argument unchecked, as in cel-go.
     if (!(value instanceof Optional)) return true
     return value.value === undefined || inner === undefined || conforms(value.value, inner)
   }

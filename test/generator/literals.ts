@@ -1,6 +1,6 @@
 import type { Random } from '#test/generator/random.ts'
 
-/** Texts that mean something to a function, some of them wrong; by the name of the function. */
+/** Typical string arguments by kind, some of them deliberately invalid. */
 const TEXTS: Readonly<Record<string, readonly string[]>> = {
   timestamp: [
     '2024-02-29T23:59:59.999999999Z',
@@ -20,7 +20,7 @@ const TEXTS: Readonly<Record<string, readonly string[]>> = {
   format: ['%s', '%d and %.2f', '%x%%', '%b', '%'],
 }
 
-/** The kind of text a function's string arguments usually are. */
+/** The key into `TEXTS` for functions whose name is not one. */
 const KIND_OF: Readonly<Record<string, string>> = {
   findAll: 'find',
   isIP: 'ip',

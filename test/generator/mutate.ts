@@ -1,6 +1,6 @@
 import type { Random } from '#test/generator/random.ts'
 
-/** What an expression can be damaged with: every kind of token, and halves of them. */
+/** Fragments to insert: every kind of token, and incomplete ones. */
 const SCRAPS: readonly string[] = [
   ...'( ) [ ] { } . , : ? ?. [? ! - + * / % = == != < <= > >= && || & | in 0 1u 1.5 0x 1e . \' " """ r" b\' \\ ` @ # $'.split(
     ' ',
@@ -22,7 +22,7 @@ const SCRAPS: readonly string[] = [
   ],
 ]
 
-/** The text with up to three places damaged: something inserted, taken out, doubled or put elsewhere. */
+/** Applies up to three random edits: insertion, deletion, duplication or replacement. */
 export function mutate(text: string, random: Random): string {
   let damaged = text
   for (let i = 0; i <= random.below(3); i++) damaged = mutateOnce(damaged, random)

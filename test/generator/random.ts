@@ -1,4 +1,4 @@
-/** Numbers that depend on a seed alone: the same on every machine and in every run. */
+/** A seeded pseudo-random generator, deterministic across machines. */
 export class Random {
   #state: number
 

@@ -17,7 +17,7 @@ export interface CompileOptions {
   allowedTypes?: readonly TypeName[]
 }
 
-/** Parses and checks an expression: a checked program, or every fault with its place. */
+/** Parses and type-checks an expression. Returns the checked expression or all issues. */
 export function compile(
   source: string,
   environment: Environment,
@@ -53,7 +53,7 @@ export function compile(
   }
 }
 
-/** What the API server objects to in an expression that checks. */
+/** Runs the AST validators, reporting a `TypeLimit` as a fault. */
 function validated(
   checked: CheckResult,
   places: Places,
@@ -73,13 +73,13 @@ export function parseOnly(source: string, environment: Environment): ParseResult
 }
 
 /**
- * An expression that is run without a check, as cel-go runs parsed trees: names are resolved in the environment where they
- * can be, types are not looked at, and every call finds its overload when it is made. Its type is `dyn`.
+ * Compiles without type checking, as cel-go runs parse-only trees: names are resolved where
+ * possible, and overloads are dispatched at run time. The result type is `dyn`.
  */
 export function compileUnchecked(source: string, environment: Environment): CompileResult {
   const parsed = parse(source, environment.macros)
   if (!parsed.ok) return parsed
-  // The check renames identifiers as it goes; whatever it finds fault with is for the evaluation to meet.
+  // The checker runs only to qualify identifiers. Its errors are left to surface at run time.
   const { ast } = check(parsed.ast, parsed.places, environment)
   walk(ast, (node) => {
     if (node.k === 'call') delete node.overloads
@@ -87,7 +87,7 @@ export function compileUnchecked(source: string, environment: Environment): Comp
   return { ok: true, checked: { source, type: 'dyn', ast, needs: needsOf(ast, environment) } }
 }
 
-/** The API server's words for a result of the wrong type. */
+/** The API server's error message for a result of the wrong type. */
 function resultFault(
   type: Type,
   environment: Environment,

@@ -11,8 +11,8 @@ export interface Composition {
 }
 
 /**
- * Compiles the variables of a policy in the order they are listed: each sees those before it as `variables.<name>`, by the
- * type the API server gives it. One that does not compile is `dyn` to the others (kubernetes-admission.md 5.5).
+ * Compiles a policy's variables in order, as the API server's variable composition does: each sees
+ * the earlier ones as typed fields of `variables`. One that fails to compile is declared `dyn`.
  */
 export function compose(
   environment: Environment,

@@ -42,19 +42,22 @@ export type VariableTypes = Readonly<Record<string, TypeName>>
 
 export interface EnvironmentOptions {
   profile: Profile
-  /** The Kubernetes minor version to imitate, 30 to 38; when absent, CEL as policies have it. Of the `kubernetes` profile only. */
+  /**
+   * The Kubernetes minor version to emulate, 30 to 38, for the `kubernetes` profile only. Defaults
+   * to the libraries of `BASELINE_MINOR`, as image policies have them.
+   */
   minor?: number
   /**
-   * For expressions of objects that are being stored: the API server takes in them only what the version before it knows, so that it can be
-   * taken back to that one (kubernetes-admission.md 5.1).
+   * The expression is being written rather than read from storage. The API server then allows only
+   * the libraries of the previous minor version, so that a rollback is safe.
    */
   isNew?: boolean
   /** The namespace names are looked up in first, such as `com.example`. */
   container?: string
   variables: VariableTypes
-  /** Field tables of more declared types. */
+  /** Additional object types. */
   objectTypes?: ObjectTypes
-  /** More functions, or more overloads of functions that are there. */
+  /** Additional functions, or additional overloads of existing ones. */
   declare?: readonly FunctionDeclaration[]
   /** Refuses constant patterns that are not RE2 when an expression is checked; without it, they are refused when it is planned. */
   regex?: RegexEngine
@@ -63,8 +66,9 @@ export interface EnvironmentOptions {
 }
 
 /**
- * What an expression may use: macros, functions, variables and types. Made once, used for any number of expressions.
- * Throws `CEL_CHECK` for a Kubernetes version that cannot be imitated, a TypeError for a type that cannot be read.
+ * Creates the macros, functions, variables and types that expressions may use; reusable for any
+ * number of them. Throws `CEL_CHECK` for an unsupported Kubernetes version and a TypeError for a
+ * malformed type name.
  */
 export function createEnvironment(options: EnvironmentOptions): Environment {
   const minor = options.minor ?? BASELINE_MINOR
@@ -77,7 +81,7 @@ export function createEnvironment(options: EnvironmentOptions): Environment {
   return new Environment(partsOf(isRelease ? declaredIn(minor, library) : library, options))
 }
 
-/** What environments that extend one another share, and what each has of its own. */
+/** The state of an environment. `extend` copies the identifiers and types and shares the rest. */
 interface Parts {
   profile: Profile
   container: string
@@ -95,7 +99,7 @@ interface Parts {
 export class Environment {
   readonly #parts: Parts
   readonly #containers: readonly string[]
-  /** First parts of names with dots: only an identifier among them can start a qualified name. */
+  /** The first segments of all qualified names: no other identifier can start one. */
   readonly #roots: ReadonlySet<string>
   readonly #fields = new Map<string, Type>()
 
@@ -122,7 +126,7 @@ export class Environment {
     return this.#parts.validations
   }
 
-  /** The engine that patterns written in an expression are tried on. */
+  /** The engine that validates constant patterns. */
   get regex(): RegexEngine | undefined {
     return this.#parts.regex
   }
@@ -148,12 +152,12 @@ export class Environment {
     return [...this.#containers.map((prefix) => `${prefix}.${name}`), name]
   }
 
-  /** False when no declared name with dots starts with this identifier. */
+  /** False when this identifier cannot start a qualified name. */
   mayQualify(root: string): boolean {
     return this.#containers.length > 0 || root.startsWith('.') || this.#roots.has(root)
   }
 
-  /** The type of a variable, or the type of a name that is a type. */
+  /** The type of a variable, or `type(T)` for the name of a type T. */
   ident(name: string): Type | undefined {
     const declared = this.#parts.idents.get(name)
     if (declared !== undefined) return declared
@@ -165,7 +169,7 @@ export class Environment {
     return this.#parts.functions.get(name)
   }
 
-  /** What the host must answer for a call of this function: with these overloads, or with any. */
+  /** The `needs` of a call to these overloads of a function, or to any if none are given. */
   hostsOf(name: string, overloads?: readonly string[]): readonly string[] {
     return this.#parts.functions.hostsOf(name, overloads)
   }

@@ -1,12 +1,12 @@
 import type { Issue } from '../types.ts'
 
-/** Faults reported for one expression; further ones are counted, not listed. cel-go's own limit. */
+/** The most issues listed for one expression, as in cel-go. The rest are only counted. */
 export const MAX_REPORTED_ISSUES = 100
 
-/** Source lines longer than this are not quoted under a fault, characters. cel-go's own limit. */
+/** The longest source line quoted under an issue, in characters, as in cel-go. */
 const MAX_QUOTED_LINE = 16_384
 
-/** A fault at a UTF-16 offset of the source, with its one-based line and code-point column. */
+/** An issue at a UTF-16 offset of the source, with its one-based line and code-point column. */
 export function issueAt(
   phase: Issue['phase'],
   source: string,
@@ -35,7 +35,7 @@ export function codePoints(text: string, from = 0, to = text.length): number {
   return count
 }
 
-/** Issues in source order, each place and message once. */
+/** Issues in source order, without duplicates. */
 export function sortIssues(issues: readonly Issue[]): Issue[] {
   const seen = new Set<string>()
   return issues

@@ -36,16 +36,23 @@ import {
   TWO_VARIABLE_MACROS,
 } from './parse/macros.ts'
 
-/** The newest Kubernetes minor version an environment can imitate, and the oldest. */
+/** The range of Kubernetes minor versions an environment can emulate. */
 export const NEWEST_MINOR = 38
 export const OLDEST_MINOR = 30
-/** Whose libraries policies have, and expressions for which no version is named: it does not move with the newest. */
+/**
+ * The version whose libraries image policies get, and the default for `minor`. It deliberately does
+ * not follow `NEWEST_MINOR`.
+ */
 export const BASELINE_MINOR = 37
 
 /**
- * Checks made on the tree after its types are known: constant durations, timestamps and patterns; literals of one type;
- * `format` strings with their arguments (`format-mixed`: the newer formatter, which takes any number for any numeric
- * clause); constant addresses. `plain-fields` is made on the text: no field stands in back quotes.
+ * The AST validators that run after type checking:
+ * - `literals`: constant durations, timestamps and patterns are valid
+ * - `homogeneous`: list and map literals have one element type
+ * - `format`: format strings match their arguments
+ * - `format-mixed`: the same for the newer formatter, whose numeric clauses take any number
+ * - `network`: constant IP addresses and CIDRs are valid
+ * - `plain-fields`: no field name is back-quoted (checked on the tokens instead)
  */
 export type Validation =
   | 'literals'
@@ -55,25 +62,28 @@ export type Validation =
   | 'network'
   | 'plain-fields'
 
-/** What an environment has before anything is added to it. */
+/** The base declarations of a profile, which `EnvironmentOptions` adds to. */
 export interface ProfileDeclarations {
   functions: readonly FunctionDeclaration[]
   macros: readonly Macro[]
   objectTypes: ObjectTypes
   /** Opaque types an expression can name, as in `type(x) == net.IP`. */
   opaqueTypes: readonly string[]
-  /** Types without a field table that are objects all the same. */
+  /** Object types that have no selectable fields. */
   structTypes: readonly string[]
   validations: readonly Validation[]
 }
 
-/** The libraries of a profile; `minor` is the Kubernetes version the `kubernetes` profile imitates. */
+/** The declarations of a profile; `minor` is the version the `kubernetes` profile emulates. */
 export function libraryOf(profile: Profile, minor: number = BASELINE_MINOR): ProfileDeclarations {
   if (profile === 'spec') return SPEC
   return profile === 'kyverno' ? KYVERNO : kubernetes(minor)
 }
 
-/** kubernetes-admission.md 5.1: what each version has of what is introduced from 1.30 on; 29 has none of it. */
+/**
+ * The API server's base environment at a minor version. `minor` can be 29, for new expressions on
+ * 1.30.
+ */
 function kubernetes(minor: number): ProfileDeclarations {
   const since = <T>(introduced: number, items: readonly T[]): readonly T[] =>
     minor >= introduced ? items : []
@@ -110,7 +120,7 @@ function kubernetes(minor: number): ProfileDeclarations {
   }
 }
 
-/** image-validating-policy.md 2.1: everything of the API server, and cel-go's own extensions. */
+/** Kyverno's base environment: the API server's libraries plus cel-go's own extensions. */
 const KYVERNO: ProfileDeclarations = {
   ...kubernetes(BASELINE_MINOR),
   functions: [

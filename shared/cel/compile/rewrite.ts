@@ -3,9 +3,10 @@ import { type ChainStep, chainsOf } from '../chains.ts'
 import { spellField } from './parse/lexer.ts'
 
 /**
- * The source with every chain that starts with `from` (a variable and its fields) starting with `to` instead. Added fields
- * are selected as the last replaced one is: after `.?` everything is optional. What is not such a chain is left as it is,
- * comments and white space included; so is a chain whose next field `keep` says so of.
+ * Rewrites the source so that every chain starting with `from` (a variable and its fields) starts
+ * with `to` instead. From the first `.?` of the replaced prefix on, the new selections are optional
+ * too. Chains are skipped where `keep` accepts the field after the prefix. All other text is
+ * preserved, including comments and white space.
  */
 export function rewritePrefix(
   source: string,

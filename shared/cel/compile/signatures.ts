@@ -1,7 +1,7 @@
 import type { FunctionDeclaration, OverloadDeclaration } from './declare/declaration.ts'
 import { paramOf, parseType, type Type } from './type.ts'
 
-/** An overload with its types read; its type variables have the indices 0, 1, …. */
+/** An overload with its types parsed; its type variables have the indices 0, 1, …. */
 export interface OverloadSignature {
   id: string
   args: readonly Type[]
@@ -18,10 +18,13 @@ export interface CheckedFunction {
 
 const NONE: readonly string[] = []
 
-/** Declared functions by name. Overloads of one name add up; types are read when a function is first asked for. */
+/**
+ * Declared functions by name. Overloads of the same name are merged, and their types are parsed on
+ * first lookup.
+ */
 export class FunctionTable {
   readonly #declarations = new Map<string, OverloadDeclaration[]>()
-  /** What the host must answer, by function and overload. */
+  /** The host overloads of each function, with their entry for `needs`. */
   readonly #hosts = new Map<string, { id: string; host: string }[]>()
   readonly #checked = new Map<string, CheckedFunction>()
   readonly #isStruct: (name: string) => boolean
@@ -47,7 +50,7 @@ export class FunctionTable {
     return checked
   }
 
-  /** What the host must answer for a call of this function: with these overloads, or with any. */
+  /** The `needs` of a call to these overloads of a function, or to any if none are given. */
   hostsOf(name: string, overloads?: readonly string[]): readonly string[] {
     const hosts = this.#hosts.get(name)
     if (hosts === undefined) return NONE

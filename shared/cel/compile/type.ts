@@ -1,6 +1,6 @@
 import type { TypeName } from '../types.ts'
 
-/** What a type is, apart from its name and parameters. `struct` has fields, `opaque` has none, `param` is a type variable. */
+/** A `struct` has fields, an `opaque` type has none, and a `param` is a type variable. */
 export type TypeKind =
   | 'any'
   | 'bool'
@@ -27,13 +27,13 @@ export interface Type {
   /** The name at run time, such as `google.protobuf.Duration`, `list` or `net.IP`; of a type variable, its own name. */
   readonly name: string
   readonly params: readonly Type[]
-  /** A wrapper type: the primitive, or null. */
+  /** True for a wrapper type, which holds the primitive or null. */
   readonly nullable: boolean
   /** True when a type variable occurs in it. */
   readonly open: boolean
   /** Index of a type variable; -1 for every other type. */
   readonly index: number
-  /** Number of parts: 1 and those of the parameters. */
+  /** The number of nodes in the type, including those of its parameters. */
   readonly size: number
 }
 
@@ -115,7 +115,7 @@ export function wrapperOf(primitive: Type): Type {
 
 const OPTIONAL = 'optional_type'
 
-/** True for the types that every value has. */
+/** True for `dyn` and `any`, which accept every value. */
 export function isDyn(type: Type): boolean {
   return type.kind === 'dyn' || type.kind === 'any'
 }
@@ -136,7 +136,7 @@ export function sameType(a: Type, b: Type, anyParams = false): boolean {
   if (a.kind !== b.kind || a.params.length !== b.params.length) return false
   if (a.name !== b.name && !(anyParams && a.kind === 'param')) return false
   for (let i = 0; i < a.params.length; i++) {
-    // Both have as many.
+    // Both have the same number of parameters.
     if (!sameType(a.params[i] as Type, b.params[i] as Type, anyParams)) return false
   }
   return true
@@ -185,7 +185,7 @@ const BY_NAME: ReadonlyMap<string, Type> = new Map([
   ['google.protobuf.Timestamp', TIMESTAMP],
 ])
 
-/** What names mean while a TypeName is read. */
+/** How `parseType` resolves names that are not built in. */
 export interface TypeNames {
   /** True for a name that has a field table: it is a `struct`, any other unknown name is `opaque`. */
   isStruct?: (name: string) => boolean

@@ -4,7 +4,7 @@ import { callHost } from '../run/host.ts'
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, isPlainMap, Opaque } from '../values.ts'
 
-/** Who asks: the request's user, or a service account. */
+/** The principal of a check: the request's user, or a service account. */
 export interface AuthorizerUser {
   name: string
   uid?: string
@@ -12,7 +12,7 @@ export interface AuthorizerUser {
   extra?: Readonly<Record<string, readonly string[]>>
 }
 
-/** What is asked, in the words of a SubjectAccessReview; selectors are parsed by whoever answers. */
+/** The attributes of a check, named as in a SubjectAccessReview. The host parses the selectors. */
 export interface AuthorizerAttributes {
   path?: string
   group?: string

@@ -24,12 +24,11 @@ export function stringToBool(text: string): CelResult {
   return conversionError('string', 'bool')
 }
 
-/** The UTF-8 bytes of a text. */
 export function stringToBytes(text: string): Uint8Array {
   return utf8(text)
 }
 
-/** The text of UTF-8 bytes. */
+/** Decodes UTF-8; invalid bytes are an error. */
 export function bytesToString(value: Uint8Array): CelResult {
   try {
     return fromUtf8(value)
@@ -75,14 +74,14 @@ function hexFloat(text: string): number | undefined {
   return sign === '-' ? -value : value
 }
 
-/** A double cut to an int; at and beyond the ends of int64 it is an error. */
+/** Truncates a double to an int. Values at or beyond the bounds of int64 overflow. */
 export function doubleToInt(value: number | JsonDouble): CelResult {
   const number = toNumber(value)
   if (!(number > -(2 ** 63) && number < 2 ** 63)) return new CelError('integer overflow')
   return normalInt(BigInt(Math.trunc(number)))
 }
 
-/** A double cut to a uint. */
+/** Truncates a double to a uint. */
 export function doubleToUint(value: number | JsonDouble): CelResult {
   const number = toNumber(value)
   if (!(number >= 0 && number < 2 ** 64)) return new CelError('unsigned integer overflow')
@@ -92,7 +91,7 @@ export function doubleToUint(value: number | JsonDouble): CelResult {
 /** Digits of the largest uint. */
 const MAX_DIGITS = 20
 
-/** Decimal digits without leading zeros; undefined when there are too many for any integer, or anything else. */
+/** Strips leading zeros; undefined for non-digits or more digits than any 64-bit integer has. */
 function significantDigits(text: string): string | undefined {
   if (!/^\d+$/.test(text)) return undefined
   const digits = text.replace(/^0+(?=.)/, '')
@@ -115,12 +114,10 @@ export function stringToUint(text: string): CelResult {
   return value < 0n || value > UINT_MAX ? conversionError('string', 'uint') : new Uint(value)
 }
 
-/** A uint as an int. */
 export function uintToInt(value: Uint): CelResult {
   return checkedInt(value.value)
 }
 
-/** An int as a uint. */
 export function intToUint(value: number | bigint): CelResult {
   return checkedUint(BigInt(value))
 }

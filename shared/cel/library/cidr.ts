@@ -2,7 +2,7 @@ import { type Guard, instance, type Library, overload, string } from '../run/imp
 import { CelError, type CelResult, Opaque } from '../values.ts'
 import { Ip, parseIp, prefixOf } from './ip.ts'
 
-/** An IP network: an address, host bits and all, and the length of its prefix in bits. */
+/** An IP network: an address (host bits not cleared) and a prefix length in bits. */
 export class Cidr extends Opaque {
   readonly type = 'net.CIDR'
   readonly ip: Ip
@@ -41,7 +41,7 @@ function failed(why: string): CelError {
   return new CelError(what + what + why)
 }
 
-/** The network, or why the text is none. */
+/** Parses CIDR notation; the address follows the rules of `parseIp`. */
 export function parseCidr(text: string): Cidr | CelError {
   const slash = text.lastIndexOf('/')
   const quoted = `netip.ParsePrefix(${JSON.stringify(text)})`

@@ -13,7 +13,7 @@ import { durationToString, timestampToString } from '../time-text.ts'
 import * as cast from './cast.ts'
 import * as time from './time.ts'
 
-/** Conversions between kinds of values, and what timestamps and durations are asked, by cel-go's overload ids. */
+/** The conversions beyond `plainConversions`, and the timestamp and duration accessors. */
 export const conversions: Library = {
   string_to_bool: overload('bool', [string], cast.stringToBool),
   string_to_bytes: overload('bytes', [string], cast.stringToBytes),

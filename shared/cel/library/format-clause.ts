@@ -11,13 +11,13 @@ import {
 
 /** Digits after the point when a clause names none. */
 export const DEFAULT_PRECISION = 6
-/** Largest precision, digits: where the API server's own number type ends. */
+/** The largest precision in digits, the limit of the API server's number type. */
 const MAX_PRECISION = 32_767
 
-/** Steps of writing one list or map, its own part only. */
+/** Work units for formatting one list or map, excluding its elements. */
 export const PART_STEPS = 1000
 
-/** Thrown by formatters and caught by `formatWith`: why the text cannot be made. */
+/** Thrown by formatters; `formatWith` turns it into a CEL error. */
 class Refusal {
   readonly message: string
   constructor(message: string) {
@@ -25,12 +25,11 @@ class Refusal {
   }
 }
 
-/** Ends the formatting with the words cel-go has for a value a clause does not take. */
+/** Fails with cel-go's message for an argument of the wrong type. */
 export function refuse(what: string, value: CelValue): never {
   throw new Refusal(`error during formatting: ${what}, was given ${typeName(value)}`)
 }
 
-/** Ends the formatting with a message of its own. */
 export function refuseWith(message: string): never {
   throw new Refusal(message)
 }
@@ -41,7 +40,7 @@ export interface Clause {
   precision: number | undefined
 }
 
-/** The template with each clause replaced by what the formatter makes of its argument. */
+/** Replaces each clause of the template with its formatted argument. */
 export function formatWith(
   template: string,
   args: readonly CelValue[],
@@ -94,7 +93,7 @@ function parseClause(template: string, start: number): Clause & { end: number } 
   return { verb, precision: digits, end: start + whole.length }
 }
 
-/** The value of a clause that cel-go does not know. */
+/** Fails with cel-go's message for an unknown verb. */
 export function unknownClause(verb: string): never {
   throw new Refusal(
     `could not parse formatting clause: unrecognized formatting clause ${JSON.stringify(verb)}`,
@@ -116,7 +115,7 @@ export function radix(value: CelValue, base: 2 | 8): string {
   return refuse('only integers and bools can be formatted as binary', value)
 }
 
-/** `%x`: an integer in base 16, or the bytes of a text. */
+/** `%x`: an integer in base 16, or a string or bytes hex-encoded. */
 export function hexClause(value: CelValue): string {
   if (typeof value === 'string') return toHex(utf8(value))
   if (value instanceof Uint8Array) return toHex(value)

@@ -135,7 +135,7 @@ const NAMED: Readonly<Record<string, number>> = {
   '-Infinity': Number.NEGATIVE_INFINITY,
 }
 
-/** The double of a clause for doubles; the three names JSON has no numbers for count as doubles. */
+/** The argument of `%f` or `%e`. The strings "NaN", "Infinity" and "-Infinity" are accepted too. */
 function doubleArgument(value: CelValue, clause: string): number {
   if (isDouble(value)) return toNumber(value)
   const named = typeof value === 'string' && Object.hasOwn(NAMED, value) ? NAMED[value] : undefined
@@ -158,7 +158,10 @@ function fixedClause(value: CelValue, precision: number): string {
   return `${negative && number !== 0 ? '-' : ''}${grouped}${kept === '' ? '' : '.'}${kept}`
 }
 
-/** Go keeps the least number of fraction digits in a byte: from 256 on, zeros at the end are dropped down to what that says. */
+/**
+ * Go stores the minimum number of fraction digits in a byte. From a precision of 256 on, trailing
+ * zeros are therefore dropped down to `precision & 0xff` digits.
+ */
 function atLeast(fraction: string, precision: number): string {
   if (precision < 256) return fraction
   const least = precision & 0xff
@@ -167,7 +170,9 @@ function atLeast(fraction: string, precision: number): string {
 
 const SUPERSCRIPTS = '⁰¹²³⁴⁵⁶⁷⁸⁹'
 
-/** Always six digits after the point; the precision is the least width, filled with spaces from the left. */
+/**
+ * `%e` always has six fraction digits; its precision is a minimum width, left-padded with spaces.
+ */
 function scientificClause(value: CelValue, width: number, times: string): string {
   const number = doubleArgument(value, 'scientific')
   return (special(number) ?? scientific(number, times)).padStart(width)
@@ -181,7 +186,7 @@ function scientific(value: number, times: string): string {
   return `${sign}${whole}.${fraction}${times}10${exponent < 0 ? '⁻' : ''}${raised}`
 }
 
-/** `format` of the string library, where `%e` puts this between the digits and the power of ten. */
+/** `format`, with `times` between the mantissa and the power of ten in `%e`. */
 export function formatsWith(times: string): Library {
   const call = (template: string, args: CelValue[]) => format(template, args, times)
   return { string_format: overload('format', [string, list], call, { variadic: true }) }

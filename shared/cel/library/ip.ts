@@ -51,7 +51,7 @@ function longestZeroRun(groups: readonly number[]): { start: number; end: number
   return best
 }
 
-/** The address, or why the text is none. IPv4-mapped IPv6 addresses and zones are refused as the API server refuses them. */
+/** Parses an address. Like the API server, it rejects zones and IPv4-mapped IPv6 addresses. */
 export function parseIp(text: string): Ip | CelError {
   const bits = text.includes(':') ? parseIpv6(text.replace(/%.+$/s, '')) : parseIpv4(text)
   if (typeof bits === 'string') {
@@ -74,7 +74,7 @@ function isMapped(ip: Ip): boolean {
   return ip.width === 128 && ip.bits >> 32n === 0xffffn
 }
 
-/** The bits of a dotted address, or what is wrong with it. */
+/** The bits of a dotted address, or an error message. */
 function parseIpv4(text: string): bigint | string {
   if (!/^[\d.]*$/.test(text) || !text.includes('.')) return 'unable to parse IP'
   const octets = text.split('.')
@@ -87,7 +87,7 @@ function parseIpv4(text: string): bigint | string {
   return octets.reduce((bits, octet) => (bits << 8n) | BigInt(octet), 0n)
 }
 
-/** The bits of an IPv6 address without its zone, or what is wrong with it. */
+/** The bits of an IPv6 address without its zone, or an error message. */
 function parseIpv6(text: string): bigint | string {
   const halves = text.split('::')
   if (halves.length > 2) return 'multiple :: in address'
@@ -151,7 +151,7 @@ function isMulticast(ip: Ip): boolean {
   return leads(ip, 32, 0xen, 4) || leads(ip, 128, 0xffn, 8)
 }
 
-/** Unicast beyond the link: private and unique-local addresses count. */
+/** Private and unique-local addresses are global unicast too. */
 function isGlobalUnicast(ip: Ip): boolean {
   const broadcast = ip.width === 32 && ip.bits === 0xffff_ffffn
   const special = isLoopback(ip) || isMulticast(ip) || isLinkLocalUnicast(ip)

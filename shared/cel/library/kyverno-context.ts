@@ -1,7 +1,9 @@
 import type { Guard } from '../run/implementation.ts'
 import { Opaque } from '../values.ts'
 
-/** Names of the types of the variables whose methods Kyverno's libraries are, and of what they return. */
+/**
+ * The type names of Kyverno's receiver variables (`http` in `http.Get(…)`) and of their results.
+ */
 export const KYVERNO = {
   json: 'json.Json',
   yaml: 'yaml.Yaml',
@@ -12,10 +14,12 @@ export const KYVERNO = {
   serviceAccount: 'user.ServiceAccount',
 } as const
 
-/** The value of a variable whose methods a library is: nothing but its type, and a CA bundle for `http.Client`. */
+/**
+ * The value of a receiver variable. It carries only its type and, after `http.Client`, a CA bundle.
+ */
 export class LibraryContext extends Opaque {
   readonly type: string
-  /** The CA bundle, PEM; empty for the host's own. */
+  /** The CA bundle as PEM; empty for the host's default. */
   readonly key: string
   constructor(type: string, key = '') {
     super()
@@ -24,12 +28,12 @@ export class LibraryContext extends Opaque {
   }
 }
 
-/** True for the context of one library: calls of the same name are told apart by it. */
+/** A guard for one receiver type, which distinguishes methods of the same name such as `Get`. */
 export function contextOf(type: string): Guard<LibraryContext> {
   return (value): value is LibraryContext => value instanceof LibraryContext && value.type === type
 }
 
-/** What `resource.ToGVR` gives. */
+/** The result of `resource.ToGVR`. */
 export class GvrValue extends Opaque {
   readonly type = KYVERNO.gvr
   readonly apiVersion: string

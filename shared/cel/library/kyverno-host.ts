@@ -22,7 +22,7 @@ const isResource = contextOf(KYVERNO.resource)
 const isGlobalContext = contextOf(KYVERNO.globalContext)
 const isGvr: Guard<GvrValue> = instance(GvrValue)
 
-/** The pattern of `random()` without one. */
+/** The default pattern of `random()`. */
 const RANDOM_PATTERN = '[0-9a-z]{8}'
 
 /**
@@ -56,7 +56,7 @@ export const kyvernoHostFunctions: Library = {
 
 type Spell = (name: string) => string
 
-/** Functions in their older spelling, with a capital letter, and in the newer one. */
+/** Registers functions under their older PascalCase and their newer camelCase name. */
 function bothSpellings(make: (spell: Spell, suffix: string) => Library): Library {
   return {
     ...make((name) => name, 'pascal'),
@@ -64,7 +64,10 @@ function bothSpellings(make: (spell: Spell, suffix: string) => Library): Library
   }
 }
 
-/** A function that hands its arguments to the host. Those that have no JSON form are an error. */
+/**
+ * An overload of `fn` that makes the host call `call`. `arrange` maps the CEL arguments to the
+ * host's, and `read` converts the answer.
+ */
 function ask(
   fn: string,
   call: string,
@@ -89,7 +92,7 @@ function ask(
 function resourceFunctions(spell: Spell, suffix: string): Library {
   const place = [isResource, string, string, string]
   const [get, listing, post] = [spell('Get'), spell('List'), spell('Post')]
-  /** The two parts of what `ToGVR` gave, in the place of the two texts. */
+  /** Drops the receiver and expands the GVR into apiVersion and resource. */
   const parts = (args: readonly CelValue[], ...more: readonly CelValue[]) => {
     const gvr = args[1] instanceof GvrValue ? args[1] : undefined
     return [gvr?.apiVersion, gvr?.resource, ...args.slice(2), ...more]
@@ -156,7 +159,7 @@ function resourceFunctions(spell: Spell, suffix: string): Library {
 
 function namespacedResourceFunctions(spell: Spell, suffix: string): Library {
   const [get, listing] = [spell('Get'), spell('List')]
-  /** A place by two texts or by what `ToGVR` gave, then no namespace, then the rest. */
+  /** apiVersion and resource (from two strings or a GVR), a null namespace, then the rest. */
   const place = (args: readonly CelValue[], ...more: readonly CelValue[]) => {
     const [, first = null, second = null, ...rest] = args
     return first instanceof GvrValue

@@ -31,7 +31,7 @@ import { contextOf, KYVERNO } from './kyverno-context.ts'
 
 const json = contextOf(KYVERNO.json)
 
-/** A function under both of its names. */
+/** Registers a function under its bare name and under its prefixed name. */
 function prefixed(prefix: string, name: string, id: string, make: (fn: string) => Library[string]) {
   return {
     [`${id}_non_prefixed`]: make(name),
@@ -45,7 +45,7 @@ function hash(name: string, digest: (message: Uint8Array) => Uint8Array): Librar
   )
 }
 
-/** Kyverno's functions that need nothing from outside, by overload id (image-validating-policy.md 2.7). */
+/** Kyverno's pure functions, which need no host. */
 export const kyvernoFunctions: Library = {
   unmarshal_string_dyn: overload('unmarshal', [json, string], (_, text) => unmarshal(text)),
   marshal_dyn_string: overload('marshal', [json, any], (_, value) => marshal(value)),
@@ -104,7 +104,7 @@ function allOf(values: readonly (JsonValue | CelError)[]): JsonValue[] | CelErro
 
 const SERVICE_ACCOUNT = 'system:serviceaccount:'
 
-/** Both parts of a service account's user name; empty for any other user. */
+/** The namespace and name in a service account's user name; both empty for any other user. */
 function serviceAccount(user: string): CelResult {
   const rest = user.startsWith(SERVICE_ACCOUNT) ? user.slice(SERVICE_ACCOUNT.length) : ''
   const colon = rest.indexOf(':')
@@ -118,7 +118,7 @@ function serviceAccount(user: string): CelResult {
   )
 }
 
-/** A map from a field of each object of one list to a field of the object at the same place in the other. */
+/** Zips two lists of objects into a map from `keys[i][keyField]` to `values[i][valueField]`. */
 function listObjToMap(
   keys: readonly CelValue[],
   values: readonly CelValue[],
@@ -144,7 +144,7 @@ function listObjToMap(
   return Object.fromEntries(entries)
 }
 
-/** The number with that many decimal places; halves go away from zero. */
+/** Rounds to `places` decimal places, half away from zero. */
 function round(value: number | JsonDouble, places: number | bigint): CelResult {
   const shift = 10 ** Number(places)
   const shifted = toNumber(value) * shift
@@ -160,7 +160,9 @@ function toCron({ ns }: Timestamp): string {
   return [date.getUTCMinutes(), hour, day, date.getUTCMonth() + 1, date.getUTCDay()].join(' ')
 }
 
-/** The last multiple of the duration since the start of the year 1; the time itself for a duration that is not positive. */
+/**
+ * Rounds down to a multiple of the duration since year 1. A non-positive duration rounds nothing.
+ */
 function truncate({ ns }: Timestamp, { ns: step }: { ns: bigint }): CelResult {
   if (step <= 0n) return new Timestamp(ns)
   return new Timestamp(floorTo(ns - YEAR_1, step) + YEAR_1)

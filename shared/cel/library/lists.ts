@@ -48,7 +48,9 @@ const ZEROS: readonly [string, Guard, CelValue][] = [
   ['duration', duration, new Duration(0n)],
 ]
 
-/** True when the first is greater; values that have no order with each other are not, as the API server's functions see it. */
+/**
+ * `a > b`. Incomparable values give false instead of an error, as in the API server's functions.
+ */
 function isGreater(a: CelValue, b: CelValue): boolean {
   const order = compare(a, b)
   return !(order instanceof CelError) && order > 0
@@ -80,7 +82,7 @@ function sum(zero: CelValue) {
   }
 }
 
-/** The first of the least or greatest elements. */
+/** `min` or `max`; the first element wins a tie. */
 function extreme(name: 'min' | 'max') {
   return (values: CelValue[]): CelResult => {
     if (!values.every(isOrdered)) return new CelError('no such overload')
@@ -156,7 +158,7 @@ function flatten(values: CelValue[], depth: number | bigint): CelResult {
   return flattened(values, Number(depth))
 }
 
-/** Steps of flattening one element: so many that what is flattened fits into memory. */
+/** Work units per flattened element, set high enough that the result fits in memory. */
 const FLATTEN_STEPS = 100
 
 function flattened(values: CelValue[], depth: number, out: CelValue[] = []): CelValue[] {
@@ -204,7 +206,7 @@ function sortBy(values: CelValue[], keys: CelValue[]): CelResult {
 
 function sorted(values: CelValue[], keys: CelValue[]): CelValue[] {
   const order = keys.map((_, index) => index)
-  // Every index is one of the keys and values, and all keys have an order.
+  // The indices are valid for both lists, and all keys are comparable.
   order.sort((a, b) => compare(keys[a] as CelValue, keys[b] as CelValue) as number)
   return order.map((index) => values[index] as CelValue)
 }

@@ -18,7 +18,7 @@ function insertAll(source: AnyMap, entries: AnyMap): CelResult {
   return insertMap(out, entries) ?? out
 }
 
-/** What the two-variable macros that make maps expand to. */
+/** The internal function that `transformMap` and `transformMapEntry` expand to. */
 export const mapInsert: Library = {
   '@mapInsert_map_key_value': overload('cel.@mapInsert', [map, any, any], insert),
   '@mapInsert_map_map': overload('cel.@mapInsert', [map, map], insertAll),

@@ -29,7 +29,7 @@ const NUMBERS: readonly [string, Guard][] = [
   ['double', doubleGuard],
 ]
 
-/** The greater (`sign` 1) or lesser (`sign` -1) of two numbers; the first of equals. */
+/** The greater (`sign` 1) or lesser (`sign` -1) of two numbers; the first wins a tie. */
 function better(sign: 1 | -1) {
   return (a: CelValue, b: CelValue): CelResult => {
     const order = compare(a, b)
@@ -126,7 +126,7 @@ function combine<T extends CelValue>(
   return rest.reduce(run, first)
 }
 
-/** Shifts the 64 bits; past the width nothing is left, and a right shift brings in zeros whatever the sign. */
+/** A logical 64-bit shift: no sign extension, and shifting by 64 or more gives zero. */
 function shift(name: string, run: (bits: bigint, by: bigint) => bigint): Library {
   const fn = `math.${name}`
   const shifted = (bits: bigint, by: Int) =>

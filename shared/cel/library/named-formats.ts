@@ -2,14 +2,16 @@ import { type Guard, instance, type Library, overload, string } from '../run/imp
 import { type CelValue, NONE, Opaque, Optional, utf8Length } from '../values.ts'
 import { requestUrlFault } from './url.ts'
 
-/** What is wrong with a text, nothing when it has the format. */
+/** Returns the validation errors; empty for a valid string. */
 type Validate = (text: string) => string[]
 
 /** A named format such as `dns1123Label`. */
 export class NamedFormat extends Opaque {
   readonly type = 'kubernetes.NamedFormat'
   readonly key: string
-  /** Length of the longest pattern the API server may match with; what `validate` costs depends on it. */
+  /**
+   * The length of the longest pattern the API server may use, which sets the cost of `validate`.
+   */
   readonly maxRegexSize: number
   readonly validate: Validate
   constructor(key: string, maxRegexSize: number, validate: Validate) {
@@ -41,7 +43,7 @@ function matches(pattern: string, text: string): boolean {
   return new RegExp(`^(?:${pattern})$`).test(text) && !text.endsWith('\n')
 }
 
-/** Kubernetes' own words for a text that does not match, with examples. */
+/** Kubernetes' message for a string that does not match a pattern, with examples. */
 function mismatch(words: string, pattern: string, ...examples: string[]): string {
   const shown = examples.map((example) => `'${example}', `).join(' or ')
   return `${words} (e.g. ${shown}regex used for validation is '${pattern}')`
@@ -103,7 +105,7 @@ function labelValue(text: string): string[] {
   return [...faults, mismatch(WORDS.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
 }
 
-/** The same for a text that something will be appended to: a trailing dash does no harm. */
+/** The validator for a name prefix, which may end in a dash. */
 function asPrefix(validate: Validate): Validate {
   return (text) => validate(text.length > 1 && text.endsWith('-') ? `${text.slice(0, -2)}a` : text)
 }
@@ -130,7 +132,7 @@ function isDateTime(text: string): boolean {
   return Number(parts[1]) <= 23 && Number(parts[2]) <= 59 && Number(parts[3]) <= 59
 }
 
-/** A check that says only yes or no, with its message. */
+/** A validator from a predicate and a fixed message. */
 function plain(holds: (text: string) => boolean, message: string): Validate {
   return (text) => (holds(text) ? [] : [message])
 }

@@ -15,7 +15,7 @@ function last(values: CelValue[]): Optional {
   return value === undefined ? NONE : new Optional(value)
 }
 
-/** The values of the present ones among a list of optionals. */
+/** The values of a list of optionals, skipping the empty ones. */
 function unwrap(values: CelValue[]) {
   const out: CelValue[] = []
   for (const value of values) {
@@ -25,7 +25,7 @@ function unwrap(values: CelValue[]) {
   return out
 }
 
-/** Optional values; `or` and `orValue` are operators of the planner. */
+/** Optional values. `or` and `orValue` short-circuit, so they are built into the planner. */
 export const optionals: Library = {
   optional_none: overload('optional.none', [], none),
   optional_of: overload('optional.of', [any], of),

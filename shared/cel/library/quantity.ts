@@ -36,11 +36,14 @@ export class Quantity extends Opaque {
   }
 }
 
-/** Longest text that is read as a quantity, characters: digits beyond this many would cost far more than they are charged. */
+/**
+ * The longest quantity string, in characters. Parsing more digits would take far more work than the
+ * call is charged.
+ */
 const MAX_TEXT = 10_000
 /** Decimal digits that surely fit an int64. */
 const MAX_DIGITS = 18
-/** The least exponent that a quantity keeps. */
+/** The smallest exponent of a quantity; finer digits are rounded. */
 export const NANO = -9
 const WRONG_FORMAT =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
@@ -68,13 +71,13 @@ const BINARY_SUFFIXES: Readonly<Record<string, number>> = {
   Ei: 60,
 }
 
-/** What Kubernetes versions differ in. */
+/** The operations that differ between Kubernetes versions. */
 interface Arithmetic {
   decimal(sign: bigint, digits: Digits, exponent: bigint): Quantity
   sum(a: Quantity, b: Quantity): CelResult
 }
 
-/** The quantity, or why the text is none. */
+/** Parses a quantity such as `1500m` or `2Gi`, keeping its original spelling. */
 export function parseQuantity(text: string, decimal = decimalQuantity): Quantity | CelError {
   const parsed = parse(text, decimal)
   if (parsed instanceof CelError) return parsed
@@ -86,7 +89,7 @@ function parse(text: string, decimal: Arithmetic['decimal']): Quantity | CelErro
   const sign = text.startsWith('-') ? -1n : 1n
   const unsigned = text.replace(/^[+-]/, '').replace(/^0+/, '')
   if (unsigned === '') return new Quantity(0n, 0, true)
-  // One after the other: a single pattern would try every place where the number could end.
+  // Matched piece by piece: a single pattern would backtrack over every digit.
   const whole = /^\d*/.exec(unsigned)?.[0] ?? ''
   const point = /^\.\d*/.exec(unsigned.slice(whole.length))?.[0] ?? ''
   const fraction = point.slice(1)
@@ -98,11 +101,11 @@ function parse(text: string, decimal: Arithmetic['decimal']): Quantity | CelErro
   if (exponent === undefined) return new CelError(WRONG_SUFFIX)
   const read =
     binary === undefined ? decimal(sign, digits, exponent) : binaryQuantity(sign, digits, binary)
-  // A suffix without any digit is zero only where Go gets by without a big decimal.
+  // A suffix without digits parses as zero only on Go's int64 path, not as a big decimal.
   return read.exact || /^[+-]?\.?\d/.test(text) ? read : new CelError(WRONG_NUMBER)
 }
 
-/** What stands before and after the point. */
+/** The digits before and after the decimal point. */
 export interface Digits {
   whole: string
   fraction: string
@@ -141,7 +144,7 @@ function magnitude(quantity: Quantity): Quantity {
   return quantity.value < 0n ? new Quantity(-quantity.value, quantity.scale, false) : quantity
 }
 
-/** A decimal rounded away from zero to the exponent `least`: what was asked for is never rounded to nothing. */
+/** Rounds away from zero to the exponent `least`, so a non-zero quantity never becomes zero. */
 export function roundedUp(value: bigint, scale: number, least = NANO): Quantity {
   if (scale >= least) return new Quantity(value, scale, false)
   if (value === 0n) return new Quantity(0n, least, false)
@@ -190,7 +193,7 @@ function asInteger(quantity: Quantity): CelResult {
   return value === undefined ? new CelError('cannot convert value to integer') : normalInt(value)
 }
 
-/** The double that Go's arithmetic makes of it. */
+/** `asApproximateFloat`, with the same floating-point operations as Go. */
 export function asFloat({ value, scale }: Quantity): CelResult {
   const base = Number(value)
   return double(scale === 0 ? base : base * powerOfTen(scale))
@@ -202,10 +205,12 @@ function powerOfTen(exponent: number): number {
   return exponent > 308 ? Number.POSITIVE_INFINITY : Number(`1e${exponent}`)
 }
 
-/** Widest difference of exponents an addition multiplies out; Go would try any, at any cost in memory. */
+/**
+ * The largest difference of exponents in an addition. Go has no limit, whatever memory it takes.
+ */
 const MAX_SHIFT = 10_000
 
-/** The exact sum, or an error where it would be too long to write out. */
+/** The exact sum, or an error if the exponents are more than `MAX_SHIFT` apart. */
 export function add(a: Quantity, b: Quantity): CelResult {
   if (b.value === 0n) return new Quantity(a.value, a.scale, a.exact && b.exact, true)
   if (a.value === 0n) return new Quantity(b.value, b.scale, a.exact && b.exact, true)
@@ -230,7 +235,7 @@ function ofInt(value: number | bigint): Quantity {
 
 const quantity: Guard<Quantity> = instance(Quantity)
 
-/** Kubernetes quantities that are read and added in this way. */
+/** The quantity library for one version's parsing and addition. */
 export function quantitiesWith({ decimal, sum }: Arithmetic): Library {
   const read = (text: string) => parseQuantity(text, decimal)
   const subtract = (a: Quantity, b: Quantity) => sum(a, new Quantity(-b.value, b.scale, b.exact))

@@ -26,7 +26,9 @@ export const kubernetesRegexes: Library = {
 
 const TOO_MANY_GROUPS = new CelError('regular expression has more than one capturing group')
 
-/** What a match gives: the whole of it, or its only group, and then nothing when that is empty. */
+/**
+ * The whole match, or its capture group if the pattern has one; undefined if that group is empty.
+ */
 function extracted([whole, group]: readonly (string | undefined)[], groups: number) {
   return groups === 0 ? whole : group || undefined
 }

@@ -33,7 +33,7 @@ const UINT64 = 2n ** 64n
 const MAX_DIGITS = 20
 const IDENTIFIERS = /^[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*$/
 
-/** The version, or why the text is none: strictly three numbers, then `-` pre-release and `+` build identifiers. */
+/** Parses strict semver: three numbers, then optional `-` pre-release and `+` build identifiers. */
 export function parseSemver(text: string): Semver | CelError {
   if (text === '') return new CelError('Version string empty')
   const [major, minor, rest] = cut(text, '.', 3)
@@ -53,7 +53,7 @@ export function parseSemver(text: string): Semver | CelError {
   return new Semver(text, numbers, prerelease?.split('.') ?? [])
 }
 
-/** The text cut at the first separators into at most `count` parts. */
+/** Splits into at most `count` parts, the last holding the remainder. */
 function cut(text: string, separator: string, count: number): string[] {
   const parts = text.split(separator)
   if (parts.length <= count) return parts
@@ -89,7 +89,7 @@ function identifiersFault(prerelease: string | undefined, build: string | undefi
   return undefined
 }
 
-/** The text with a leading `v` and leading zeros removed and missing numbers added, or why that cannot be done. */
+/** Strips a leading `v` and leading zeros, and fills in a missing minor or patch number. */
 function normalize(text: string): string | CelError {
   const parts = cut(text.replace(/^v/, ''), '.', 3).map(stripZeros)
   if (parts.length < 3) {
@@ -101,7 +101,7 @@ function normalize(text: string): string | CelError {
   return parts.join('.')
 }
 
-/** Without leading zeros; of nothing but zeros, and before something that is no digit, one stays. */
+/** Strips leading zeros, keeping one if no other digit follows. */
 function stripZeros(part: string): string {
   if (part.length <= 1) return part
   const stripped = part.replace(/^0+/, '')

@@ -17,7 +17,7 @@ import { type CelValue, TypeValue, typeName } from '../values.ts'
 
 const same = <T extends CelValue>(value: T): T => value
 
-/** Conversions that parse nothing, by cel-go's overload ids. */
+/** The trivial conversions, which are always loaded. */
 export const plainConversions: Library = {
   bool_to_bool: overload('bool', [bool], same),
   bytes_to_bytes: overload('bytes', [bytes], same),
@@ -41,7 +41,6 @@ const matching = regexOverload(
   { eager: true },
 )
 
-/** String predicates. */
 export const members: Library = {
   contains_string: overload('contains', [string, string], (text, part) => text.includes(part)),
   ends_with_string: overload('endsWith', [string, string], (text, end) => text.endsWith(end)),

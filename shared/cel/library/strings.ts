@@ -5,7 +5,7 @@ type Int = number | bigint
 
 const PAIR = /[\ud800-\udbff][\udc00-\udfff]/
 
-/** The text by code points: itself when every code point is one unit. */
+/** A view indexable by code point: the string itself unless it has surrogate pairs. */
 function runes(text: string): string | string[] {
   return PAIR.test(text) ? Array.from(text) : text
 }
@@ -24,7 +24,7 @@ function charAt(text: string, index: Int): CelResult {
   return points[Number(index)] ?? ''
 }
 
-/** Index by code points of the first occurrence at or after a place. */
+/** The first occurrence at or after `from`; both indices are in code points. */
 function search(text: string, part: string, from: number): number {
   if (!PAIR.test(text)) return text.indexOf(part, from)
   const points = Array.from(text)

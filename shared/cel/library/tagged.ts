@@ -43,18 +43,20 @@ export type TaggedValue =
   | { opaque: string; str: string }
   | { message: string; fields: [string, TaggedValue][] }
 
-/** Most parts of a tagged value: one that holds others twice is larger than it looks. */
+/**
+ * The most nodes in a tagged value. Shared references can make a small value expand exponentially.
+ */
 const MAX_PARTS = 1_000_000
 
 /**
- * The value with its tag; maps are sorted by the text of their keys, so that equal values have one text. Throws a RangeError
- * for a value of too many parts.
+ * Encodes a value. Map entries are sorted by key, so equal values serialise identically. Throws a
+ * RangeError past `MAX_PARTS`.
  */
 export function toTagged(value: CelValue): TaggedValue {
   return tag(value, { left: MAX_PARTS })
 }
 
-/** Parts that a value may still have. */
+/** The remaining allowance of nodes. */
 interface Room {
   left: number
 }
@@ -113,7 +115,7 @@ function doubleText(value: number): string {
   return Number.isFinite(value) ? doubleToString(value) : String(value)
 }
 
-/** The value a tagged one stands for; throws a TypeError for a tag or a text that stands for none. */
+/** Decodes a tagged value. Throws a TypeError for an unknown tag or invalid content. */
 export function fromTagged(tagged: unknown): CelValue {
   if (typeof tagged !== 'object' || tagged === null) throw notAValue(tagged)
   const [tag, content] = Object.entries(tagged)[0] ?? []
@@ -134,7 +136,7 @@ function text(read: (content: string) => CelValue | CelError | undefined): Reade
   return (content) => (typeof content === 'string' ? read(content) : undefined)
 }
 
-/** The number of at most 20 digits; undefined when it is none, or out of range. */
+/** Parses an integer of at most 20 digits; undefined if it is malformed or out of range. */
 function integer(digits: string, min: bigint, max: bigint): bigint | undefined {
   if (!/^-?\d{1,20}$/.test(digits)) return undefined
   const value = BigInt(digits)

@@ -69,7 +69,7 @@ export function durationToInt(value: Duration): CelResult {
 const RFC3339 =
   /^(\d{4})-(\d\d)-(\d\d)T(\d\d?):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|([+-])(\d\d):(\d\d))$/
 
-/** `timestamp("2006-01-02T15:04:05Z")`: RFC 3339, any number of fraction digits of which nine count. */
+/** `timestamp("2006-01-02T15:04:05Z")`: RFC 3339. Fraction digits after the ninth are ignored. */
 export function parseTimestamp(text: string): CelResult {
   const invalid = new CelError(`cannot parse ${JSON.stringify(text)} as RFC 3339`)
   const parts = RFC3339.exec(text)
@@ -80,7 +80,7 @@ export function parseTimestamp(text: string): CelResult {
   if (month < 1 || month > 12 || day < 1 || day > daysIn(year, month)) return invalid
   if (hour > 23 || minute > 59 || second > 59) return invalid
   const [, , , , , , , fraction = '', sign, offsetHour = '0', offsetMinute = '0'] = parts
-  // Go takes an offset of 24 hours, and 60 minutes in it.
+  // Go accepts an offset hour of 24 and an offset minute of 60.
   if (Number(offsetHour) > 24 || Number(offsetMinute) > 60) return invalid
   const offset = (Number(offsetHour) * 60 + Number(offsetMinute)) * (sign === '-' ? -60 : 60)
   const base = BigInt(epochDay(year, month, day)) * 86_400n
@@ -111,7 +111,9 @@ export function timestampToInt(value: Timestamp): CelResult {
   return normalInt(floorDiv(value.ns, SECOND))
 }
 
-/** The timestamp as a Date whose UTC fields are its fields in a zone, or an error for a zone nobody knows. */
+/**
+ * A Date whose UTC fields are the timestamp's local time in `zone`; an error for an unknown zone.
+ */
 function zoned(value: Timestamp, zone: string): Date | CelError {
   const ms = Number(floorDiv(value.ns, 1_000_000n))
   const offset = zone.includes(':') ? fixedOffset(zone) : namedOffset(zone, ms)
@@ -128,7 +130,7 @@ function fixedOffset(zone: string): number | CelError {
 }
 
 const FORMATS = new Map<string, Intl.DateTimeFormat>()
-/** There are about 600 zone names; a name that is none never gets here. */
+/** Bounds the cache. There are about 600 zone names, and invalid ones are never cached. */
 const MAX_FORMATS = 600
 
 function namedOffset(zone: string, ms: number): number | CelError {
@@ -137,7 +139,7 @@ function namedOffset(zone: string, ms: number): number | CelError {
   if (format === undefined) return new CelError(`unknown time zone ${zone}`)
   const fields = new Map(format.formatToParts(ms).map((part) => [part.type, part.value]))
   const field = (name: Intl.DateTimeFormatPartTypes) => Number(fields.get(name))
-  // The zone's first days of year 1 are the last of year 1 BC, which is year 0 here.
+  // In local time, the start of year 1 can fall in 1 BC, which is year 0 here.
   const year = fields.get('era')?.startsWith('B') ? 1 - field('year') : field('year')
   const days = epochDay(year, field('month'), field('day'))
   const local = days * 86_400 + field('hour') * 3600 + field('minute') * 60 + field('second')
@@ -160,7 +162,8 @@ function zoneFormat(zone: string): Intl.DateTimeFormat | undefined {
       minute: 'numeric',
       second: 'numeric',
     })
-    // Go's names are case-sensitive, these are not: at least the name itself must be spelled as it is.
+    // Zone names are case-sensitive in Go but not in Intl: reject a canonical name in the wrong
+    // case.
     const { timeZone } = made.resolvedOptions()
     if (timeZone !== zone && timeZone.toLowerCase() === zone.toLowerCase()) return undefined
     if (FORMATS.size < MAX_FORMATS) FORMATS.set(zone, made)
@@ -203,12 +206,18 @@ function timestampAccessors(): Library {
   return out
 }
 
-/** Whole units of a duration's total, cut from the double Go computes; it may have been rounded up to the next one. */
+/**
+ * The whole duration in this unit. Truncates the same double as Go, which may have rounded up to
+ * the next unit.
+ */
 function durationField(unit: bigint) {
   return ({ ns }: Duration) => Math.trunc(Number(ns / unit) + Number(ns % unit) / Number(unit))
 }
 
-/** `getHours()` and its kin, on timestamps (in UTC or a given zone) and on durations (whole units of the total). */
+/**
+ * `getHours()` and the other accessors, on timestamps (in UTC or a given zone) and on durations
+ * (the total in that unit).
+ */
 export const accessors: Library = {
   ...timestampAccessors(),
   duration_to_hours: overload('getHours', [duration], durationField(3600n * SECOND)),

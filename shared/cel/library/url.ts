@@ -18,7 +18,6 @@ interface Parts {
   omitHost: boolean
 }
 
-/** A URL. */
 export class Url extends Opaque {
   readonly type = 'kubernetes.URL'
   readonly parts: Parts
@@ -27,7 +26,7 @@ export class Url extends Opaque {
     this.parts = parts
   }
 
-  /** The URL put together again as Go prints it. */
+  /** The URL serialised as Go does it. */
   get key(): string {
     const { scheme, opaque, userinfo, host, path, forceQuery, query, fragment, omitHost } =
       this.parts
@@ -54,7 +53,7 @@ function failed(text: string, why: string): CelError {
   )
 }
 
-/** The URL, or why the text is none: an absolute URI or an absolute path, as an HTTP request takes it. */
+/** Parses a request URI: an absolute URI or an absolute path. */
 export function parseUrl(text: string): Url | CelError {
   if (text === '') return failed(text, 'empty url')
   // The first pass takes `#` for an ordinary character, the second cuts the fragment off.
@@ -70,13 +69,13 @@ export function parseUrl(text: string): Url | CelError {
   return new Url({ ...parts, fragment })
 }
 
-/** Why the text cannot be the URI of a request, in Go's words; undefined when it can. */
+/** Go's error message for an invalid request URI; undefined for a valid one. */
 export function requestUrlFault(text: string): string | undefined {
   const parts = text === '' ? 'empty url' : parseParts(text, true)
   return typeof parts === 'string' ? `parse ${JSON.stringify(text)}: ${parts}` : undefined
 }
 
-/** The parts, or what is wrong; `request` refuses what cannot stand in a request line. */
+/** The URL's parts, or an error message. With `request`, only a request URI is accepted. */
 function parseParts(text: string, request: boolean): Parts | string {
   if (hasControl(text)) return 'net/url: invalid control character in URL'
   const parts: Parts = {
@@ -138,7 +137,7 @@ function parseHierarchy(parts: Parts, text: string, request: boolean): Parts | s
   return bad === undefined ? { ...parts, path: rest } : `invalid URL escape ${JSON.stringify(bad)}`
 }
 
-/** The first `%` that two hexadecimal digits do not follow, with what does. */
+/** The first malformed percent escape. */
 function badEscape(text: string): string | undefined {
   return /%(?![0-9A-Fa-f]{2})[\s\S]{0,2}/.exec(text)?.[0]
 }
@@ -188,7 +187,7 @@ function unescapeHost(host: string): { text: string } | { fault: string } {
   return { text: percentDecode(host) }
 }
 
-/** User and password, encoded anew. */
+/** Normalises the percent-encoding of user and password. */
 function printUserinfo(userinfo: string): string {
   const colon = userinfo.indexOf(':')
   const parts = colon < 0 ? [userinfo] : [userinfo.slice(0, colon), userinfo.slice(colon + 1)]
@@ -200,7 +199,7 @@ function encodeHost(host: string): string {
   return percentEncode(host, /[A-Za-z0-9._~!$&'()*+,;=:[\]<>"-]/)
 }
 
-/** The path encoded: as it was written when that is a valid encoding, else encoded anew. */
+/** The path as written if it is validly encoded, else re-encoded. */
 function escapedPath(path: string): string {
   if (/^[A-Za-z0-9._~!$&'()*+,;=:@[\]/%-]*$/.test(path) || path === '*') return path
   return percentEncode(percentDecode(path), /[A-Za-z0-9._~$&+,/:;=@-]/)
@@ -254,7 +253,7 @@ function queryText(text: string): string {
   return percentDecode(text.replaceAll('+', ' '))
 }
 
-/** Where the port starts in a host, or its end. */
+/** The index of the colon before the port, or the host's length if it has none. */
 function portStart(host: string): number {
   const colon = host.lastIndexOf(':')
   return colon >= 0 && isPort(host.slice(colon)) && colon > host.lastIndexOf(']')

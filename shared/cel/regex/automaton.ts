@@ -4,24 +4,29 @@ import { grown, lastNotAbove } from './ranges.ts'
 import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
 
-/** Most numbers kept in transitions and states together, about 1 MB; past them the automaton forgets what it knows and goes on. */
+/**
+ * The size of the state cache in numbers (transitions and states), about 1 MB. When it is full, it
+ * is reset and matching continues.
+ */
 const MAX_KEPT = 1 << 18
 
-/** Transitions: to a state from 1 on, one of these, or 0 as long as it is not known. */
+/** A transition is a state number (from 1), one of these, or 0 if not yet computed. */
 const DEAD = -1
 const MATCHED = -2
 
 const START = 1
 
-/** What assertions see before, and then the instructions where a character is awaited or what leads there, in order. */
+/**
+ * The previous character as assertions see it, then the sorted pcs, before their epsilon closure.
+ */
 type State = readonly number[]
 
 /**
- * Says whether a program matches anywhere in a text: a deterministic automaton over classes of characters, built as texts need it.
- * Linear in the text, and where states are new in the program for each character.
+ * A lazily built DFA over character classes that tests whether a program matches anywhere. A
+ * character takes constant time on a cached transition, and time linear in the program otherwise.
  */
 export class Automaton {
-  /** Instructions looked at while states were built. */
+  /** Instructions visited while building states. */
   steps = 0
   readonly #program: RegexProgram
   readonly #starts: Starts
@@ -55,7 +60,8 @@ export class Automaton {
     const width = this.#width
     const { prefix, hasAsserts } = this.#program
     let state = START
-    // What comes before the first character matters to assertions, which are in no prefix.
+    // Skipping ahead loses the previous character, which assertions need unless a prefix comes
+    // first.
     let at = hasAsserts && prefix === '' ? 0 : this.#starts(text, 0)
     if (at < 0) return false
     while (at < text.length) {
@@ -70,7 +76,7 @@ export class Automaton {
     return last === MATCHED
   }
 
-  /** The transition of a state by a character, or by the end; it is kept, unless all has been forgotten in between. */
+  /** Computes a transition and caches it, unless the cache was reset meanwhile. */
   #build(number: number, rune: number, column: number): number {
     const states = this.#states
     const next = this.#follow(states[number] ?? [], rune)
@@ -79,7 +85,7 @@ export class Automaton {
     return to
   }
 
-  /** Where the program can be after the character, given where it can be before. */
+  /** The pcs reached from a state by consuming `rune`. */
   #follow([before = NONE, ...left]: State, rune: number): number[] | typeof DEAD | typeof MATCHED {
     const { ops, outs, args, hasAsserts, anchored, start } = this.#program
     const holds = hasAsserts ? assertionsBetween(before, rune) : 0
@@ -97,12 +103,12 @@ export class Automaton {
       else if (op === CAPTURE || (op === ASSERT && ((args[pc] ?? 0) & ~holds) === 0)) left.push(out)
       else if (op !== ASSERT && rune !== NONE && takes(this.#program, pc, rune)) next.push(out)
     }
-    // A match may begin behind every character.
+    // An unanchored match may start after any character.
     if (rune !== NONE && !anchored) next.push(start)
     return next.length === 0 ? DEAD : next
   }
 
-  /** The number of the state with these instructions, a new one if need be. */
+  /** Interns the state with these pcs and returns its number. */
   #number(pcs: readonly number[], before: number): number {
     const state = [...new Set(pcs)].sort((a, b) => a - b)
     state.unshift(this.#program.hasAsserts ? before : NONE)
@@ -120,7 +126,7 @@ export class Automaton {
     return number
   }
 
-  /** Only the first state is left. Number 0 is none. */
+  /** Resets the cache to the start state. State number 0 is unused. */
   #forget(): void {
     this.#states = [[]]
     this.#numbers = new Map()
@@ -130,7 +136,7 @@ export class Automaton {
   }
 }
 
-/** First character of every run that the program treats alike. */
+/** The first character of each equivalence class: a range that the program treats uniformly. */
 function classesOf({ ops, args, sets, hasAsserts }: RegexProgram): readonly number[] {
   const firsts = new Set([0])
   for (const ranges of hasAsserts ? [...sets, TOLD_APART] : sets) {

@@ -5,26 +5,28 @@ import type { Slots } from './search.ts'
 import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
 
-/** Most pairs of instruction and position that are kept in mind: 4 KB, cleared for every search. */
+/** The size of the visited set in (instruction, position) pairs: 4 KB, cleared for every search. */
 const MAX_PAIRS = 1 << 15
 
-/** True when the text is so short for the program that a Backtracker may look for matches. */
+/** True when the visited set is large enough for this program and input. */
 export function isShort({ ops }: RegexProgram, text: string): boolean {
   return ops.length * (text.length + 1) <= MAX_PAIRS
 }
 
 /**
- * Finds the same match as the Searcher, faster where text and program are short: it tries one way after the other, and none twice from
- * the same instruction at the same position.
+ * A bounded backtracker. It finds the same match as the `Searcher`, faster on small programs and
+ * inputs, and stays linear by visiting each (instruction, position) pair at most once.
  */
 export class Backtracker {
-  /** Instructions looked at. */
+  /** Instructions visited. */
   steps = 0
   readonly #program: RegexProgram
   readonly #starts: Starts
-  /** A bit for every instruction at every position: it led to no match. */
+  /** One bit for each (instruction, position) pair already tried. */
   #visited = new Uint32Array(0)
-  /** Instructions and positions still to be tried; or a slot as -1 - slot with the value that it gets back. */
+  /**
+   * Pairs of (position, pc) still to try, or (saved value, -1 - slot) to restore a capture slot.
+   */
   readonly #left: number[] = []
 
   constructor(program: RegexProgram) {
@@ -32,7 +34,7 @@ export class Backtracker {
     this.#starts = startsOf(program)
   }
 
-  /** The leftmost match at or behind `from` in a short text; undefined when there is none. */
+  /** The leftmost match at or after `from`, if any. The input must satisfy `isShort`. */
   find(text: string, from: number): Slots | undefined {
     const { ops, anchored, slots } = this.#program
     let at = anchored && from > 0 ? -1 : this.#starts(text, from)
@@ -49,7 +51,7 @@ export class Backtracker {
     return undefined
   }
 
-  /** True when there is a match from this position on; its slots are filled then, and as before when there is none. */
+  /** Tries a match starting at `from`. Fills `found` on success and restores it on failure. */
   #matches(text: string, from: number, found: number[]): boolean {
     const { ops, outs, args, sets, start } = this.#program
     const visited = this.#visited
@@ -58,7 +60,7 @@ export class Backtracker {
     let steps = 0
     left[0] = from
     left[1] = start
-    // The array keeps its length: what is behind `size` is of no meaning.
+    // The array is reused without shrinking; entries from `size` on are stale.
     for (let size = 2; size > 0; ) {
       let pc = left[--size] ?? 0
       let at = left[--size] ?? 0

@@ -48,7 +48,7 @@ function posix(cursor: PatternCursor, fold: boolean): Ranges | undefined {
   return posixClass(cursor.text.slice(from + 2, end), fold) ?? refuse(BAD_RANGE, cursor.since(from))
 }
 
-/** The runes of `\\d`, `\\pL`, `\\p{Greek}` and their like, which is passed then; undefined when none of them stands next. */
+/** Consumes a class escape such as `\d`, `\pL` or `\p{Greek}`; undefined if none comes next. */
 export function escapedClass(cursor: PatternCursor, fold: boolean): Ranges | undefined {
   if (!cursor.sees('\\')) return undefined
   const letter = cursor.text.charAt(cursor.at + 1)
@@ -67,7 +67,7 @@ function unicodeClass(cursor: PatternCursor, upper: boolean, fold: boolean): Ran
   return upper !== inverted ? negate(all) : all
 }
 
-/** The name behind `\\p`, with or without braces. */
+/** Consumes `\p` and the name after it, with or without braces. */
 function propertyName(cursor: PatternCursor): string {
   const from = cursor.at
   cursor.at += 2

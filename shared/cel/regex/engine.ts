@@ -7,14 +7,14 @@ import { parseReplacement } from './replacement.ts'
 import { Searcher, type Slots } from './search.ts'
 import { refuse, runeAt, TOO_LARGE, unitsOf } from './syntax.ts'
 
-/** Tests for which no automaton is built, if the text is short. */
+/** The number of `test` calls on short inputs before a DFA is built. */
 const FEW = 4
-/** Most numbers that the ways through a program may need at one time: 32 MB. */
+/** The most capture slots that all threads may need at once: 32 MB. */
 const MAX_SLOTS = 1 << 23
 
 /**
- * A regular expression as Go's regexp has it: the same syntax, matches and groups, in time linear in text and pattern. Throws a
- * SyntaxError with Go's words.
+ * Compiles a pattern with the syntax, matches and groups of Go's regexp. Matching is linear in
+ * input and pattern. Throws a SyntaxError with Go's message.
  */
 export function compileRegex(pattern: string): Regex {
   const { node, groups } = parse(pattern)
@@ -45,7 +45,7 @@ export function compileRegex(pattern: string): Regex {
 
 type Finder = Backtracker | Searcher
 
-/** What finds the matches of a text; each is made when it is first needed. */
+/** Picks the matcher for an input; each is created on first use. */
 function finderOf(program: RegexProgram): (text: string) => Finder {
   let backtracker: Backtracker | undefined
   let searcher: Searcher | undefined
@@ -68,14 +68,14 @@ function testOf(
   let automaton: Automaton | undefined
   let tests = 0
   return (text) => {
-    // An automaton pays when it is used again.
+    // Building a DFA pays off only when it is reused.
     if (tests++ < FEW && isShort(program, text)) return finder(text).find(text, 0) !== undefined
     automaton ??= new Automaton(program)
     return automaton.test(text)
   }
 }
 
-/** Every match, as Go counts them: an empty one right behind another match is none. */
+/** All matches. As in Go, an empty match directly after another match is skipped. */
 function allMatches(finder: Finder, text: string, limit = Number.POSITIVE_INFINITY): Slots[] {
   const found: Slots[] = []
   let end = -1
@@ -91,7 +91,7 @@ function allMatches(finder: Finder, text: string, limit = Number.POSITIVE_INFINI
   return found
 }
 
-/** The whole of a match and its groups. */
+/** The substrings of a match and its groups. */
 function pieces(text: string, slots: Slots): (string | undefined)[] {
   const out: (string | undefined)[] = []
   for (let slot = 0; slot < slots.length; slot += 2) {

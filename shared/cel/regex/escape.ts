@@ -2,11 +2,11 @@ import { WORD } from './assertion.ts'
 import { includes, MAX_RUNE } from './ranges.ts'
 import { BAD_ESCAPE, type PatternCursor, refuse } from './syntax.ts'
 
-/** Letters that mean a control character, from U+0007 on; there is no `\\b`. */
+/** The escape letters of the control characters from U+0007 on. `\b` is not one of them. */
 const CONTROLS = 'a tnvfr'
 const HEX = '0123456789abcdef'
 
-/** The rune that an escape means, the backslash included; the cursor is behind it then. */
+/** Consumes an escape sequence, starting at its backslash, and returns its rune. */
 export function escapedRune(cursor: PatternCursor): number {
   const from = cursor.at++
   if (cursor.done) refuse('trailing backslash at end of expression', '')
@@ -22,17 +22,17 @@ export function escapedRune(cursor: PatternCursor): number {
 function plainEscape(char: string, rune: number): number | undefined {
   const control = char === ' ' ? -1 : CONTROLS.indexOf(char)
   if (control >= 0) return control + 7
-  // Signs stand for themselves, and so does `_`.
+  // Escaped ASCII punctuation, including `_`, is literal.
   return rune < 128 && (char === '_' || !includes(WORD, rune)) ? rune : undefined
 }
 
-/** True when the next character is a digit, no higher than the last one that counts. */
+/** True when the next character is a digit from 0 to `last`. */
 export function seesDigit({ text, at }: PatternCursor, last = '9'): boolean {
   const char = text.charAt(at)
   return char >= '0' && char <= last
 }
 
-/** Up to three digits, the first of them read. */
+/** Up to three octal digits, of which `first` is already consumed. */
 function octal(cursor: PatternCursor, first: number): number {
   let value = first - 48
   for (let i = 0; i < 2 && seesDigit(cursor, '7'); i++) {

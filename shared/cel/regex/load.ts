@@ -1,10 +1,11 @@
 import type { Regex, RegexEngine } from '../types.ts'
 
-/** The RE2 engine, loaded when first asked for: not every policy needs it. */
+/** Loads the RE2 engine on demand: not every policy needs it. */
 export async function loadRegex(): Promise<RegexEngine> {
   const { compileRegex } = await import('./engine.ts')
 
-  // A pattern is checked and then planned, or meets one element after the other: mostly the last one comes again.
+  // Cache the last pattern: it usually recurs, from check to plan or from one loop element to the
+  // next.
   let last: { pattern: string; regex: Regex } | undefined
 
   return {

@@ -21,14 +21,14 @@ const POSIX: Readonly<Record<string, string>> = {
 
 const PERL: Readonly<Record<string, string>> = { d: '09', s: '\t\n\f\r  ', w: '09AZ__az' }
 
-/** The class of `[:name:]` or, with a `^` before the name, all but that; undefined when there is none of that name. */
+/** The class `[:name:]`, negated by a leading `^`; undefined for an unknown name. */
 export function posixClass(name: string, fold: boolean): Ranges | undefined {
   const negated = name.startsWith('^')
   const key = negated ? name.slice(1) : name
   return Object.hasOwn(POSIX, key) ? classOf(POSIX[key], negated, fold) : undefined
 }
 
-/** The class of `\\d`, `\\s`, `\\w` or, by the letter in upper case, all but that; undefined for any other letter. */
+/** The class `\d`, `\s` or `\w`, negated in upper case; undefined for any other letter. */
 export function perlClass(letter: string, fold: boolean): Ranges | undefined {
   const key = letter.toLowerCase()
   return Object.hasOwn(PERL, key) ? classOf(PERL[key], key !== letter, fold) : undefined

@@ -9,31 +9,34 @@ export type RegexNode = Measure &
     | { op: 'class'; runes: Ranges }
     | { op: 'assert'; bits: number }
     | { op: 'capture'; group: number; sub: RegexNode }
-    // No `max` is -1.
+    // `max` is -1 when unbounded.
     | { op: 'repeat'; sub: RegexNode; min: number; max: number; lazy: boolean }
     | { op: 'concat'; subs: readonly RegexNode[] }
     | { op: 'alternate'; subs: readonly RegexNode[] }
   )
 
 interface Measure {
-  /** Nodes from here to the deepest. */
+  /** The height of the subtree, in nodes. */
   height: number
-  /** Instructions it becomes. */
+  /** The number of instructions it compiles to. */
   size: number
-  /** True when it can match nothing at all. */
+  /** True when it can match the empty string. */
   nullable: boolean
 }
 
-/** Deepest nesting of a pattern, in nodes: Go's. Whoever walks over one may recurse. */
+/** Go's limit on nesting, in nodes. It makes recursion over the tree safe. */
 const MAX_HEIGHT = 1000
-/** Most instructions of a pattern: Go's, which is 128 MB of its own. */
+/** Go's limit on instructions: 128 MB at 40 bytes each. */
 const MAX_SIZE = (128 << 20) / 40
-/** Most numbers in all classes of a pattern: 8 MB. Go takes thirty-two times as many; an isolate has 128 MB for everything. */
+/**
+ * The limit on range bounds in all classes of a pattern: 8 MB. Go allows 32 times as many, but an
+ * isolate has only 128 MB in total.
+ */
 const MAX_CLASS_NUMBERS = 1 << 20
-/** Most copies of something that repetitions within each other may ask for. */
+/** The limit on the product of nested repetition counts. */
 const MAX_COPIES = 1000
 
-/** Makes the nodes of one pattern, and refuses it when they become too many. */
+/** Builds the nodes of one pattern and enforces its size limits. */
 export class NodeFactory {
   readonly #pattern: string
   #classNumbers = 0
@@ -83,7 +86,7 @@ export class NodeFactory {
     return this.#measured({ op: 'repeat', sub, min, max, lazy, height, size, nullable })
   }
 
-  /** One after the other: literals beside each other are joined. */
+  /** A concatenation. Adjacent literals are merged. */
   concat(nodes: readonly RegexNode[]): RegexNode {
     const joined: RegexNode[] = []
     let last: RegexNode | undefined
@@ -99,7 +102,7 @@ export class NodeFactory {
     return this.#many('concat', joined)
   }
 
-  /** One or the other, the first that matches. Single characters beside each other become a class. */
+  /** An alternation, in order of preference. Adjacent single characters are merged into a class. */
   alternate(nodes: readonly RegexNode[]): RegexNode {
     const joined: RegexNode[] = []
     let run: RegexNode[] = []
@@ -120,7 +123,7 @@ export class NodeFactory {
     return this.#many('alternate', joined)
   }
 
-  /** Parts that are of the same kind are taken apart, and the measures are those of the whole. */
+  /** Flattens children with the same operator and computes the measures of the result. */
   #many(op: 'concat' | 'alternate', nodes: readonly RegexNode[]): RegexNode {
     const [only] = nodes
     if (only !== undefined && nodes.length === 1) return this.#measured(only)
@@ -149,7 +152,7 @@ export class NodeFactory {
   }
 }
 
-/** What a node matches that always takes one character; undefined for any other. */
+/** The ranges of a node that matches exactly one character; undefined for any other node. */
 function singleOf(node: RegexNode): Ranges | undefined {
   if (node.op === 'class') return node.runes
   if (node.op !== 'literal' || node.runes.length !== 1) return undefined
@@ -157,7 +160,7 @@ function singleOf(node: RegexNode): Ranges | undefined {
   return node.fold ? foldings(rune) : [rune, rune]
 }
 
-/** True when the repetition, with those inside it, asks for no more copies of anything than Go allows. */
+/** True when the product of nested repetition counts is within Go's limit. */
 export function isBearable(node: RegexNode, copies = MAX_COPIES): boolean {
   let left = copies
   if (node.op === 'repeat') {

@@ -5,7 +5,6 @@ import { isBearable, NodeFactory, type RegexNode } from './node.ts'
 import { includes, MAX_RUNE } from './ranges.ts'
 import { BAD_COUNT, BAD_NAME, PatternCursor, refuse, runeAt } from './syntax.ts'
 
-/** A pattern as its tree. */
 export interface Parsed {
   node: RegexNode
   /** Number of capturing groups, those of parts that never match included. */
@@ -23,7 +22,7 @@ const SWAP_GREED = 8
 interface Open {
   /** 0 when it captures nothing. */
   group: number
-  /** The flags outside. */
+  /** The flags to restore when the group closes. */
   flags: number
   alternatives: RegexNode[]
   sequence: RegexNode[]
@@ -32,7 +31,10 @@ interface Open {
 const ANY_IN_LINE = [0, 9, 11, MAX_RUNE]
 const ANY = [0, MAX_RUNE]
 
-/** The tree of a pattern in the syntax that Go's regexp has for Perl. Throws a SyntaxError with Go's words. */
+/**
+ * Parses a pattern in the Perl-flavoured syntax of Go's regexp. Throws a SyntaxError with Go's
+ * message.
+ */
 export function parse(pattern: string): Parsed {
   return new Parser(pattern).parse()
 }
@@ -43,7 +45,7 @@ class Parser extends PatternCursor {
   #flags = 0
   #open: Open = { group: 0, flags: 0, alternatives: [], sequence: [] }
   #groups = 0
-  /** Where the last repetition began, and where it ended: another one may not stand there. */
+  /** The range of the last repetition operator, which another must not directly follow. */
   #repeated = 0
   #repeatedTo = 0
 
@@ -72,7 +74,7 @@ class Parser extends PatternCursor {
     else this.#literal(this.rune())
   }
 
-  /** Handles what is a single sign; false when the character stands for itself. */
+  /** Handles a one-character metacharacter; false for a literal character. */
   #sign(char: string): boolean {
     const multiline = (this.#flags & MULTILINE) !== 0
     if (char === '^') this.#assert(multiline ? assertion.BEGIN_LINE : assertion.BEGIN_TEXT)
@@ -119,7 +121,7 @@ class Parser extends PatternCursor {
     this.#push(group > 0 ? this.#make.capture(group, node) : node)
   }
 
-  /** `{n}`, `{n,}` or `{n,m}`; anything else in braces stands for itself. */
+  /** `{n}`, `{n,}` or `{n,m}`; any other brace is literal. */
   #counted(): void {
     const at = this.at++
     const min = count(this)
@@ -161,7 +163,7 @@ class Parser extends PatternCursor {
     }
   }
 
-  /** Everything up to `\\E`, or to the end, stands for itself. */
+  /** `\Q`: everything up to `\E`, or to the end, is literal. */
   #quoted(): void {
     this.at += 2
     while (!this.done && !this.takes('\\E')) this.#literal(this.rune())
@@ -186,7 +188,7 @@ class Parser extends PatternCursor {
     this.#open = { group, flags: this.#flags, alternatives: [], sequence: [] }
   }
 
-  /** Names are there to be read by people: nothing refers to them. */
+  /** Validates and skips a group name; nothing refers to groups by name. */
   #name(from: number): void {
     const { text, at } = this
     const end = text.indexOf('>', at)
@@ -229,14 +231,17 @@ const ASSERTIONS: Readonly<Record<string, number>> = {
   z: assertion.END_TEXT,
 }
 
-/** Least and most of what the operators ask for. */
+/** The repetition operators; a `max` of -1 is unbounded. */
 const OPERATORS: Readonly<Record<string, readonly [min: number, max: number]>> = {
   '*': [0, -1],
   '+': [1, -1],
   '?': [0, 1],
 }
 
-/** A decimal number without leading zeros; undefined when there is none. What is far too large is more than anything allowed. */
+/**
+ * Consumes a repeat count; undefined if it is missing or has leading zeros. Huge counts lose
+ * precision but still exceed the limit.
+ */
 function count(cursor: PatternCursor): number | undefined {
   const from = cursor.at
   while (seesDigit(cursor)) cursor.at++

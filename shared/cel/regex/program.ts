@@ -3,7 +3,7 @@ import { foldings } from './fold.ts'
 import type { RegexNode } from './node.ts'
 import { includes, type Ranges } from './ranges.ts'
 
-/** What an instruction does. The first four go on without taking a character. */
+/** Opcodes. The first four consume no input. */
 export const SPLIT = 0
 export const CAPTURE = 1
 export const ASSERT = 2
@@ -11,12 +11,15 @@ export const MATCH = 3
 export const RUNE = 4
 export const SET = 5
 
-/** A pattern as instructions for the machines, in three columns. */
+/** A compiled pattern. Its instructions are three parallel arrays indexed by pc. */
 export interface RegexProgram {
   readonly ops: readonly number[]
   /** The next instruction; of a SPLIT the preferred one. */
   readonly outs: readonly number[]
-  /** SPLIT: the other next. CAPTURE: the slot. ASSERT: what is asked for. RUNE: the character. SET: the number of the set. */
+  /**
+   * The operand: SPLIT's other branch, CAPTURE's slot, ASSERT's flags, RUNE's character, or SET's
+   * index into `sets`.
+   */
   readonly args: readonly number[]
   readonly sets: readonly Ranges[]
   readonly start: number
@@ -24,20 +27,22 @@ export interface RegexProgram {
   readonly slots: number
   /** Text that every match begins with. */
   readonly prefix: string
-  /** True when the prefix is all there is to match. */
+  /** True when the pattern is just its prefix. */
   readonly isLiteral: boolean
-  /** True when a match can begin only where the text does. */
+  /** True when a match must begin at the start of the input. */
   readonly anchored: boolean
   readonly hasAsserts: boolean
 }
 
-/** True when the instruction, a RUNE or SET, takes the character. */
+/** True when the RUNE or SET instruction at `pc` matches the character. */
 export function takes({ ops, args, sets }: RegexProgram, pc: number, rune: number): boolean {
   const arg = args[pc] ?? 0
   return ops[pc] === RUNE ? arg === rune : includes(sets[arg] ?? [], rune)
 }
 
-/** The program of a tree; every part is emitted after what follows it, so that it knows where to go on. */
+/**
+ * Compiles a tree back to front, so that each instruction's successor is known when it is emitted.
+ */
 export function compileProgram(node: RegexNode, groups: number): RegexProgram {
   const emitter = new Emitter()
   const start = emitter.emit(node, emitter.add(MATCH, 0, 0))
@@ -70,7 +75,7 @@ class Emitter {
     return this.ops.push(op) - 1
   }
 
-  /** Adds the instructions of a node that go on at `next`; says where they begin. */
+  /** Emits a node's instructions, continuing at `next`, and returns their entry pc. */
   emit(node: RegexNode, next: number): number {
     let at = next
     switch (node.op) {
@@ -105,7 +110,7 @@ class Emitter {
     return ranges[0] === ranges.at(-1) ? this.add(RUNE, next, rune) : this.#set(ranges, next)
   }
 
-  /** Copies of a repetition have the same set. */
+  /** Sets are interned, so the copies of a repetition share one. */
   #set(ranges: Ranges, next: number): number {
     let number = this.#setNumbers.get(ranges)
     if (number === undefined) {
@@ -130,8 +135,8 @@ class Emitter {
   }
 
   /**
-   * x+ or, when it is optional, x*. What can match nothing is repeated as (x+)? then: going in at the split would prefer another match
-   * than the one a backtracking search finds first.
+   * x+, or x* when `optional`. If x can match the empty string, x* is compiled as (x+)?, because
+   * entering at the split would prefer a different match than backtracking does.
    */
   #loop(sub: RegexNode, optional: boolean, lazy: boolean, next: number): number {
     const split = this.add(SPLIT, next, next)
@@ -147,7 +152,7 @@ class Emitter {
   }
 }
 
-/** What can be told about the beginning of every match, and where that ends. */
+/** The literal prefix of every match, the pc after it, and whether the program is anchored. */
 function beginning({ ops, outs, args }: Emitter, start: number) {
   let pc = start
   const next = () => outs[pc] ?? 0
@@ -161,7 +166,10 @@ function beginning({ ops, outs, args }: Emitter, start: number) {
   return { pc, prefix, anchored }
 }
 
-/** False for what a text may hold in another form: halves of pairs, and what they are taken for. */
+/**
+ * False for surrogates and U+FFFD, which a string search would not match the way `runeAt` decodes
+ * them.
+ */
 function isWhole(rune: number): boolean {
   return rune < 0xd800 || (rune > 0xdfff && rune !== 0xfffd)
 }

@@ -1,9 +1,11 @@
-/** Code points as pairs, first and last of each run: sorted, apart from each other. */
+/**
+ * A set of code points as a flat list of inclusive `first, last` pairs, sorted and non-adjacent.
+ */
 export type Ranges = readonly number[]
 
 export const MAX_RUNE = 0x10ffff
 
-/** The runs in order, those that touch joined. */
+/** Sorts ranges and merges those that overlap or touch. */
 export function normalise(pairs: Ranges): Ranges {
   if (isNormal(pairs)) return pairs
   const runs: [number, number][] = []
@@ -26,7 +28,7 @@ function isNormal(pairs: Ranges): boolean {
   return true
 }
 
-/** Every other code point. */
+/** The complement. */
 export function negate(ranges: Ranges): Ranges {
   const out: number[] = []
   let next = 0
@@ -39,12 +41,12 @@ export function negate(ranges: Ranges): Ranges {
   return out
 }
 
-/** Those of the one that are not in the other. */
+/** The set difference. */
 export function without(ranges: Ranges, others: Ranges): Ranges {
   return negate(normalise([...negate(ranges), ...others]))
 }
 
-/** Position of the last of these numbers that is not above the rune; -1 when all are. */
+/** Binary search: the index of the last number that is at most `rune`, or -1. */
 export function lastNotAbove(sorted: Ranges, rune: number): number {
   let low = 0
   let high = sorted.length
@@ -56,14 +58,14 @@ export function lastNotAbove(sorted: Ranges, rune: number): number {
   return low - 1
 }
 
-/** Up to so many numbers are compared one by one, which is faster than halving them. */
+/** Up to this many numbers, a linear scan is faster than binary search. */
 const FEW = 16
 
-/** True when the rune is in one of the runs. */
+/** True when the rune is in one of the ranges. */
 export function includes(ranges: Ranges, rune: number): boolean {
   if (ranges.length > FEW) {
     const at = lastNotAbove(ranges, rune)
-    // At the first of a run, or at its last when that is the rune itself.
+    // An even index is the start of a range; an odd one is its inclusive end.
     return at >= 0 && (at % 2 === 0 || ranges[at] === rune)
   }
   for (let i = 0; i < ranges.length; i += 2) {
@@ -72,7 +74,7 @@ export function includes(ranges: Ranges, rune: number): boolean {
   return false
 }
 
-/** The numbers, with room for as many again behind them. */
+/** A copy with twice the capacity. */
 export function grown(numbers: Int32Array): Int32Array<ArrayBuffer> {
   const more = new Int32Array(2 * numbers.length)
   more.set(numbers)

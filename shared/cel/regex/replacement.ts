@@ -1,4 +1,6 @@
-/** The parts of a replacement: texts, and numbers for `\\0` to `\\9`. Throws when it is not well formed. */
+/**
+ * Splits a replacement into strings and group numbers (`\0` to `\9`). Throws if it is malformed.
+ */
 export function parseReplacement(replacement: string, groups: number): (string | number)[] {
   const out: (string | number)[] = []
   for (const part of replacement.split(/(\\[\s\S]?)/)) {

@@ -4,25 +4,27 @@ import { grown } from './ranges.ts'
 import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
 
-/** Slots of a match: where the whole and then every group begins and ends; -1 for a group that has no part in it. */
+/**
+ * Start and end offsets of a match and then of each group; -1 for a group that did not participate.
+ */
 export type Slots = ArrayLike<number>
 
-/** Instructions that wait for the next character, the preferred first, each with the slots of the way it was reached. */
+/** The threads waiting for the next character, in priority order: a pc and capture slots each. */
 interface Threads {
   pcs: Int32Array
   slots: Int32Array
   count: number
 }
 
-/** Room for so many to begin with: few programs need more. */
+/** The initial capacity; few programs need more. */
 const FIRST_THREADS = 16
 
 /**
- * Finds the match that a backtracking search would find first, by following all ways through the program at once: linear in the text
- * times the program.
+ * A Pike VM: simulates the NFA with all threads in lockstep and finds the match that backtracking
+ * would find first, in O(input × program).
  */
 export class Searcher {
-  /** Instructions looked at. */
+  /** Instructions visited. */
   steps = 0
   readonly #program: RegexProgram
   readonly #starts: Starts
@@ -31,9 +33,9 @@ export class Searcher {
   #round = 0
   #now: Threads
   #next: Threads
-  /** Instructions still to be looked at; or a slot as -1 - slot, on top of the value that it gets back. */
+  /** The pcs still to visit, or -1 - slot on top of the value to restore to that capture slot. */
   readonly #left: number[] = []
-  /** The slots of the way that is being followed. */
+  /** The capture slots of the current thread. */
   readonly #way: Int32Array
 
   constructor(program: RegexProgram) {
@@ -46,7 +48,7 @@ export class Searcher {
     this.#way = new Int32Array(program.slots)
   }
 
-  /** The leftmost match at or behind `from`; undefined when there is none. */
+  /** The leftmost match at or after `from`, if any. */
   find(text: string, from: number): Slots | undefined {
     const { anchored, start } = this.#program
     let found: Slots | undefined
@@ -71,7 +73,10 @@ export class Searcher {
     }
   }
 
-  /** Takes one character everywhere; gives a match that ends before it, which ends all less preferred ways. */
+  /**
+   * Advances all threads by one character. Returns a match that ends before it, which cuts off the
+   * threads of lower priority.
+   */
   #step(text: string, at: number, rune: number, after: number): Int32Array | undefined {
     const { ops, outs, slots } = this.#program
     const now = this.#now
@@ -94,7 +99,7 @@ export class Searcher {
     return found
   }
 
-  /** Adds the instructions that can be reached from one without a character. */
+  /** Adds the epsilon closure of an instruction to the thread list. */
   #reach(into: Threads, from: number, text: string, at: number): void {
     const { ops, outs, args } = this.#program
     const marks = this.#marks

@@ -1,9 +1,9 @@
 import { MATCH, type RegexProgram, RUNE, SET, SPLIT } from './program.ts'
 
-/** Says where in a text a match may begin: the first such position at or behind another; -1 when there is none. */
+/** Returns the first offset at or after `at` where a match could start, or -1. */
 export type Starts = (text: string, at: number) => number
 
-/** Tells by the beginning of a program where its matches may begin. */
+/** Builds the prefilter of a program from its literal prefix or its possible first characters. */
 export function startsOf(program: RegexProgram): Starts {
   const { prefix } = program
   if (prefix !== '') return (text, at) => text.indexOf(prefix, at)
@@ -18,7 +18,10 @@ export function startsOf(program: RegexProgram): Starts {
   }
 }
 
-/** By ASCII character: 1 when a match may begin with it. Undefined when one may begin with nothing. */
+/**
+ * A table with 1 for each ASCII character that can start a match; undefined if a match can be
+ * empty.
+ */
 function firstCharacters({ ops, outs, args, sets, start }: RegexProgram): Uint8Array | undefined {
   const ascii = new Uint8Array(128)
   const reached = new Set([start])
@@ -31,7 +34,7 @@ function firstCharacters({ ops, outs, args, sets, start }: RegexProgram): Uint8A
       const set = sets[arg] ?? []
       for (let i = 0; i < set.length; i += 2) ascii.fill(1, set[i], (set[i + 1] ?? 0) + 1)
     } else {
-      // An assertion is taken to hold.
+      // Assertions are assumed to hold.
       reached.add(outs[pc] ?? 0)
       if (op === SPLIT) reached.add(arg)
     }

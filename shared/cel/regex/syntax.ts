@@ -1,34 +1,34 @@
-/** Go's words for faults that are found in several places. */
+/** Go's error messages that are used in several places. */
 export const BAD_RANGE = 'invalid character class range'
 export const BAD_ESCAPE = 'invalid escape sequence'
 export const BAD_COUNT = 'invalid repeat count'
 export const BAD_NAME = 'invalid named capture'
 export const TOO_LARGE = 'expression too large'
 
-/** Refuses a pattern with the words and the piece of it that Go's regexp names. */
+/** Throws a SyntaxError in the format of Go's regexp, quoting the offending part of the pattern. */
 export function refuse(what: string, piece: string): never {
   throw new SyntaxError(`error parsing regexp: ${what}: \`${piece}\``)
 }
 
-/** What stands in for half of a surrogate pair, as Go decodes it. */
+/** U+FFFD, which Go decodes a lone surrogate to. */
 export const REPLACEMENT = 0xfffd
 
-/** The rune at a position of a text; that of half a pair is U+FFFD. */
+/** The rune at an offset; U+FFFD for a lone surrogate. */
 export function runeAt(text: string, at: number): number {
   const rune = text.codePointAt(at) ?? REPLACEMENT
   return rune >= 0xd800 && rune < 0xe000 ? REPLACEMENT : rune
 }
 
-/** The code units that a rune takes. */
+/** The length of a rune in UTF-16 code units. */
 export function unitsOf(rune: number): number {
   return rune > 0xffff ? 2 : 1
 }
 
-/** Where a parser stands in its pattern. */
+/** The parser's position in a pattern. */
 export class PatternCursor {
   at = 0
   readonly text: string
-  /** Where the last name of a class ends: beyond, nobody need look for one. */
+  /** The offset of the last `:]`. Past it, searching for a POSIX class is pointless. */
   readonly lastClassEnd: number
 
   constructor(text: string) {
@@ -40,19 +40,19 @@ export class PatternCursor {
     return this.at >= this.text.length
   }
 
-  /** True when the token stands next. */
+  /** True when the token comes next. */
   sees(token: string): boolean {
     return this.text.startsWith(token, this.at)
   }
 
-  /** True when the token stood next; it is passed then. */
+  /** Consumes the token if it comes next. */
   takes(token: string): boolean {
     const seen = this.sees(token)
     if (seen) this.at += token.length
     return seen
   }
 
-  /** The next character, passed. U+FFFD at the end, which moves nothing. */
+  /** Consumes the next character. At the end, returns U+FFFD without advancing. */
   rune(): number {
     const rune = runeAt(this.text, this.at)
     if (!this.done) this.at += unitsOf(rune)

@@ -2,27 +2,31 @@ import { WORD } from './assertion.ts'
 import { includes, MAX_RUNE, negate, normalise, type Ranges, without } from './ranges.ts'
 
 /**
- * What Unicode 15.1 to 17 added to the 15.0 that Go has: the gap to the run before it and, after a dot, how many more follow, in base 36.
- * Runtimes differ in their Unicode; without these, all of them give Go's answer.
+ * The code points that Unicode 15.1 to 17 added to Go's 15.0. Subtracting them makes every runtime
+ * agree with Go. Each range is `gap[.more]` in base 36: the gap from the previous range, and the
+ * number of code points after the first.
  */
 const ADDED =
   '1ov 8 qt 3k 2r7.e 3.b 2r.1 1c 7e.1 tz o6.2 1gt va.3 dh.1 a na4.4 3 2 6.2 l gk2.f ce.1 1j.6 1ki.1f nh.p rr.11 4.s 9.1 8j.5 9.8 y.2 w4.9 2 3 2.11 2.9 2 3 2.3 2.9 2.1 9.1 ku.j vx.7 2h.x f.9 c7.17 5.9 a9 45i.32y 5qe.1l 2dj.1l 87.o 3.o 7z.4 4qq.7 zk a.l 2q.36 c9a.70 4.c3 7.m g.g 4io.16 5 5d.u 2.l 9.1 34p 4f.3 8o.9 5.1 f.8 ak.3 1e.1 4.1 1b 8 2 5 f 3 a.1 5 64.10 b 10zk.5 4mb.b 5s3.h9 aj7.3bd'
 
-/** In the same form, stretches in which every rune is like the last: ideographs, syllables, halves of pairs, private use, nothing at all. */
+/**
+ * Ranges with uniform properties, encoded like `ADDED`: ideographs, syllables, surrogates, private
+ * use and unassigned code points.
+ */
 const ALIKE =
   'a9s.533 1t.g73 2dd.8mb 2l.1kv 1.4xr 7pd.pl bv.217 35.tr 1d.333 g8.6ns 1kx.4qf 102.6w6 lp.1s3 dfl.wyn x.37d 6f.4g1 f.5rk 2ta.15t 1.3t6 6.38f 3bl.f5vk e8.1e67 1.1ekd 3.1ekd'
 
-/** Runes that have another category since: what they were then, and what they are not. */
+/** Runes whose category has changed since Unicode 15.0. */
 const MOVED: readonly [rune: number, was: readonly string[], became: string][] = [
   [0x295, ['Ll', 'LC'], 'Lo'],
   [0x1171e, ['Mn'], 'Mc'],
 ]
 
-/** Every category with the other names it has. */
+/** The general categories with their aliases. */
 const CATEGORIES =
   'C=Other Cc=Control=cntrl Cf=Format Cn=Unassigned Co=PrivateUse Cs=Surrogate L=Letter LC=CasedLetter Ll=LowercaseLetter Lm=ModifierLetter Lo=OtherLetter Lt=TitlecaseLetter Lu=UppercaseLetter M=Mark=CombiningMark Mc=SpacingMark Me=EnclosingMark Mn=NonspacingMark N=Number Nd=DecimalNumber=digit Nl=LetterNumber No=OtherNumber P=Punctuation=punct Pc=ConnectorPunctuation Pd=DashPunctuation Pe=ClosePunctuation Pf=FinalPunctuation Pi=InitialPunctuation Po=OtherPunctuation Ps=OpenPunctuation S=Symbol Sc=CurrencySymbol Sk=ModifierSymbol Sm=MathSymbol So=OtherSymbol Z=Separator Zl=LineSeparator Zp=ParagraphSeparator Zs=SpaceSeparator'
 
-/** Scripts whose name is as short as an abbreviation; abbreviations are no names. */
+/** Scripts with four-letter names. Any other four-letter name is a script code and is rejected. */
 const SHORT_SCRIPTS = 'Ahom Cham Kawi Lisu Miao Modi Newa Thai Toto'
 
 function unpack(runs: string): Ranges {
@@ -35,7 +39,7 @@ function unpack(runs: string): Ranges {
   return out
 }
 
-/** By name as it was asked for: names are few, and each takes a walk over all of Unicode. */
+/** The cache of `property`, because each lookup scans all of Unicode. */
 const known = new Map<string, Ranges>()
 
 /** The runes of a category or script by its name in `\p{…}`, case and separators aside; undefined when there is none. */
@@ -54,7 +58,7 @@ function special(name: string): Ranges | undefined {
   return undefined
 }
 
-/** The name without regard to case and separators. */
+/** Lower-cases a name and strips its separators. */
 function plain(name: string): string {
   let out = ''
   for (const char of name) {
@@ -80,8 +84,8 @@ function category(name: string): Ranges | undefined {
 }
 
 /**
- * A script by its name in lower or upper case; a name of several words only as Unicode writes it, `Old_Italic`. Go 1.25 lost those,
- * which is nothing to follow.
+ * A script by name: case-insensitive for one word, and in Unicode's spelling for several
+ * (`Old_Italic`). Go 1.25 lost the latter, a regression that is not reproduced here.
  */
 function script(name: string): Ranges | undefined {
   const one = plain(name)
@@ -89,20 +93,20 @@ function script(name: string): Ranges | undefined {
     if (!isName(each) || each === 'Unknown' || (each.length === 4 && !SHORT_SCRIPTS.includes(each)))
       continue
     const ranges = without(native(`sc=${each}`), unpack(ADDED))
-    // A script that has come since has nothing but what was added with it.
+    // A script newer than Unicode 15.0 is empty by now, and so is unknown.
     if (ranges.length > 0) return ranges
   }
   return undefined
 }
 
-/** True when every character may stand in a name of Unicode, so that it is nothing else in a pattern. */
+/** True when the name has only word characters, so it is safe to interpolate into a RegExp. */
 function isName(name: string): boolean {
   return [...name].every((char) => includes(WORD, char.codePointAt(0) ?? 0))
 }
 
 let everyRune: string | undefined
 
-/** Every rune in order, of those that are alike the last. */
+/** A string of all runes in order, with each `ALIKE` range represented by its last rune. */
 function everything(): string {
   if (everyRune !== undefined) return everyRune
   everyRune = ''
@@ -114,7 +118,7 @@ function everything(): string {
       rune = alike[next + 1] ?? rune
       next += 2
     }
-    // A call takes some thousand arguments without trouble.
+    // Convert in chunks to stay below the limit on call arguments.
     if (chunk.push(rune) < 4096 && rune < MAX_RUNE) continue
     everyRune += String.fromCodePoint(...chunk)
     chunk.length = 0
@@ -122,7 +126,10 @@ function everything(): string {
   return everyRune
 }
 
-/** The runes with a property as this runtime has them, by one walk over Unicode: no text of a user is involved. Nothing for an unknown one. */
+/**
+ * The runes with a property according to the runtime's RegExp; empty for an unknown property. The
+ * RegExp never runs on user input.
+ */
 function native(name: string): Ranges {
   let runs: RegExp
   try {

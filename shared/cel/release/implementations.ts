@@ -8,7 +8,9 @@ const nonNegativeRange = overload('lists.range', [int], (count) =>
   count < 0 ? new CelError(`lists.range: size must be non-negative, got ${count}`) : range(count),
 )
 
-/** The library, with the functions that the API server of a minor version runs in another way, and without those that it lacks. */
+/**
+ * Adapts a library to a Kubernetes minor version, replacing or removing the functions that differ.
+ */
 export function implementationsOf(minor: number, library: Library): Library {
   const { int64_to_duration: _, ...kept } = library
   if (minor < 37) return kept

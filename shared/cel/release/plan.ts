@@ -4,7 +4,7 @@ import { costsOf } from './costs.ts'
 import { implementationsOf } from './implementations.ts'
 import { ShortCircuitPlanner } from './planner.ts'
 
-/** What makes programs that run, and cost, as in the API server of one Kubernetes minor version. */
+/** A `plan` function with the semantics and costs of one Kubernetes minor version. */
 export function releasePlan(
   minor: number,
   options: Omit<PlanOptions, 'profile'>,

@@ -6,24 +6,25 @@ import { type PlanNode, stepOf } from '../run/plan/node.ts'
 import { Planner } from '../run/plan/planner.ts'
 import { CelError, type CelResult, isDouble, toNumber } from '../values.ts'
 
-/** Operators that treat an error in an operand as they did before. */
+/** Operators whose error handling did not change in 1.38. */
 const UNCHANGED = new Set('_&&_ _||_ _?_:_ !_ @not_strictly_false _[_] _?._ _[?_]'.split(' '))
 const EQUALITIES = new Set(['_==_', '_!=_'])
 const ORDERINGS = new Set(['_<_', '_<=_', '_>_', '_>=_'])
 
-/** An operand that is evaluated before its node, and the slot of the frame's locals that the node finds it in. */
+/** An operand that is evaluated ahead of its node, and the local slot that passes its value on. */
 interface Operand {
   step: Step
   slot: number
 }
 
 /**
- * Plans as Kubernetes 1.38 evaluates: a call or a literal ends at the first operand that is an error, and is then not paid for. It wraps the
- * common steps instead of changing them, so that functions, which never imitate a version, load none of this.
+ * Plans with the semantics of Kubernetes 1.38: a call or literal stops at the first operand that is
+ * an error, and is then not charged. It wraps the ordinary steps instead of changing them, so that
+ * deployed functions, which never emulate a version, load none of this.
  */
 export class ShortCircuitPlanner extends Planner {
   protected override readonly endsAtErrors = true
-  /** What stands for the operands of the nodes that are being planned. */
+  /** Substitutes for the operands of the nodes currently being planned. */
   readonly #standIns = new Map<Node, PlanNode>()
 
   override plan(node: Node): PlanNode {
@@ -68,7 +69,7 @@ export class ShortCircuitPlanner extends Planner {
     return this.#after(node, target === undefined ? args : [target, ...args], wrap)
   }
 
-  /** Whatever is empty is a range without elements, texts and bytes too. */
+  /** An empty string or empty bytes is accepted as an empty range. */
   #fold(node: FoldNode): PlanNode {
     const range = stepOf(this.plan(node.range), this.presenceCost)
     const step: Step = (frame) => {
@@ -84,7 +85,7 @@ export class ShortCircuitPlanner extends Planner {
       const planned = this.plan(part)
       const slot = this.slots++
       operands.push({ step: stepOf(planned, this.presenceCost), slot })
-      // Constants stay what they are, for the optimiser.
+      // Constants are passed through so that they can still be folded.
       if (planned.kind === 'const') return [part, planned]
       return [part, { kind: 'step', step: (frame) => frame.locals[slot] ?? null }]
     })
@@ -100,7 +101,7 @@ export class ShortCircuitPlanner extends Planner {
   }
 }
 
-/** A selection that fails is paid for in an optional chain as well. */
+/** Charges for a failing selection inside an optional chain too. */
 function payForErrors({ root, qualifiers }: Attribute): void {
   for (const qualifier of qualifiers) qualifier.errorCost = 1
   if (root.kind !== 'conditional') return
@@ -119,7 +120,7 @@ function untilError(operands: readonly Operand[], whole: Step): Step {
   }
 }
 
-/** `==` and `!=` are paid for even so; a right side that was not evaluated counts as one of size 1. */
+/** `==` and `!=` are charged even after an error; an unevaluated right operand has size 1. */
 function equality(operands: readonly Operand[], whole: Step): Step {
   return (frame) => {
     for (const [index, { step, slot }] of operands.entries()) {
@@ -134,7 +135,9 @@ function equality(operands: readonly Operand[], whole: Step): Step {
   }
 }
 
-/** Beside NaN every ordering is false, provided the left side is of a type that has one. */
+/**
+ * An ordering with NaN is false instead of an error, provided the left operand has an ordered type.
+ */
 function ordering(operands: readonly Operand[], whole: Step): Step {
   return untilError(operands, (frame) => {
     const result = whole(frame)

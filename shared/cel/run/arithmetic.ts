@@ -122,7 +122,6 @@ export function multiply(a: CelValue, b: CelValue): CelResult {
 /** `a / b`. */
 export function divide(a: CelValue, b: CelValue): CelResult {
   if (isInt(a) && isInt(b)) {
-    // Loose equality: 0 and 0n are both zero.
     if (Number(b) === 0) return new CelError('division by zero')
     if (typeof a === 'number' && typeof b === 'number') return (a - (a % b)) / b + 0
     return checkedInt(BigInt(a) / BigInt(b))
@@ -139,7 +138,7 @@ export function modulo(a: CelValue, b: CelValue): CelResult {
   if (isInt(a) && isInt(b)) {
     if (Number(b) === 0) return new CelError('modulus by zero')
     if (typeof a === 'number' && typeof b === 'number') return (a % b) + 0
-    // Go's own rule: the least int by -1 overflows in division, and cel-go checks the same for the remainder.
+    // INT_MIN / -1 overflows, and cel-go applies the same check to the remainder.
     if (a === INT_MIN && Number(b) === -1) return new CelError(OVERFLOW)
     return checkedInt(BigInt(a) % BigInt(b))
   }

@@ -11,12 +11,13 @@ import { type Apply, type FieldPath, fieldPath } from './field-path.ts'
 import type { Frame } from './frame.ts'
 import { qualify, qualifyIfPresent, testPresence } from './qualify.ts'
 
-/** One step of a planned program. */
+/** The closure that evaluates one node and charges its cost; cel-go's Interpretable. */
 export type Step = (frame: Frame) => CelResult
 
 /**
- * A variable or computed value with the selections and indexes applied to it, in cel-go's sense: its selections cost one
- * each, and whoever evaluates it as a whole pays one more. Qualifiers are added while the tree is planned.
+ * As in cel-go, a variable or computed value with its qualifiers (selections and indexes). Each
+ * qualifier costs 1, and evaluating the attribute as a whole costs 1 more. The planner appends
+ * qualifiers as it goes.
  */
 export interface Attribute {
   readonly root: Root
@@ -35,7 +36,7 @@ export type Qualifier = (
   | { kind: 'key'; key: CelValue; optional: boolean; test: boolean }
   | { kind: 'computed'; key: Attribute; optional: boolean }
 ) & {
-  /** What it costs when it fails in an optional chain; nothing when absent. */
+  /** The cost charged when it fails inside an optional chain; 0 by default. */
   errorCost?: number
 }
 
@@ -48,8 +49,8 @@ export function addQualifier(attribute: Attribute, qualifier: Qualifier): void {
 }
 
 /**
- * The step that gives the attribute's value and spends what its selections cost, and `own` more at the end: 1 when the
- * attribute is evaluated as a whole, 0 where it is a branch of a conditional or an index.
+ * The step that resolves an attribute. It charges for the qualifiers and then `own`, which is 1 for
+ * a standalone attribute and 0 for a branch of a conditional or an index.
  */
 export function resolver(attribute: Attribute, own: number): Step {
   const { root, qualifiers } = attribute
@@ -81,8 +82,8 @@ function qualified(base: Step, qualifiers: readonly Qualifier[], own: number): S
 }
 
 /**
- * The qualifiers from `from` on applied one after the other. An optional one makes the rest optional, and so does an optional
- * value at the root of the attribute, which is looked into.
+ * Applies the qualifiers from index `from` on. An optional qualifier makes the rest of the chain
+ * optional, and so does an optional root value, which is unwrapped.
  */
 function apply(
   frame: Frame,
@@ -113,7 +114,7 @@ function apply(
   return optional ? new Optional(value) : value
 }
 
-/** The names of plain selections by field, the last of which may be a test; undefined when there is anything else. */
+/** The qualifiers as a `FieldPath`; undefined unless all are plain field selections. */
 function fieldNames(qualifiers: readonly Qualifier[]): FieldPath | undefined {
   const names: string[] = []
   let test = false
@@ -216,7 +217,10 @@ function paidIfPresent(frame: Frame, found: CelResult | undefined): CelResult | 
   return found
 }
 
-/** The last step of `has()`: gives a bool, and inside an optional chain an absent value. */
+/**
+ * The last qualifier of `has()`. Inside an optional chain it is an ordinary lookup, whose result
+ * `stepOf` turns into a bool.
+ */
 function presence(key: CelValue, optional: boolean): CompiledQualifier {
   return {
     optional,
@@ -248,7 +252,7 @@ function computed(attribute: Attribute, optional: boolean): CompiledQualifier {
   }
 }
 
-/** The error for a value that can be no key, or undefined. */
+/** The error for a value whose type cannot be a key, or undefined. */
 export function invalidKey(key: CelValue): CelError | undefined {
   switch (typeof key) {
     case 'string':

@@ -9,19 +9,19 @@ import { any, callWith, type Implementation, invoke } from './implementation.ts'
 type Unary = (a: CelValue, frame: Frame) => CelResult
 type Binary = (a: CelValue, b: CelValue) => CelResult
 
-/** `size(a)`; a large map's keys are listed once. */
+/** `size(a)`, using the frame's cached keys for a large map. */
 function sizeIn(a: CelValue, frame: Frame): CelResult {
   return isPlainMap(a) ? frame.keysOf(a).length : arithmetic.size(a)
 }
 
-/** Operators and functions cel-go binds once for all their overloads, one argument. */
+/** The unary operators and functions that cel-go binds once for all their overloads. */
 export const UNARY: Readonly<Record<string, Unary>> = {
   '!_': arithmetic.not,
   '-_': arithmetic.negate,
   size: sizeIn,
 }
 
-/** The same, two arguments. */
+/** The binary operators that cel-go binds once for all their overloads. */
 export const BINARY: Readonly<Record<string, Binary>> = {
   '_+_': arithmetic.add,
   '_-_': arithmetic.subtract,
@@ -42,7 +42,10 @@ export function isAlternative(fn: string): fn is 'or' | 'orValue' {
   return fn === 'or' || fn === 'orValue'
 }
 
-/** The planner's own beside `UNARY` and `BINARY`. A name does not tell: `@sortByAssociatedKeys` is a function of a library. */
+/**
+ * The other built-in operators. They must be listed: `@sortByAssociatedKeys` looks like one but is
+ * a library function.
+ */
 const OPERATORS = [
   '_&&_',
   '_||_',
@@ -55,7 +58,7 @@ const OPERATORS = [
   '@not_strictly_false',
 ]
 
-/** True for what the planner has steps of its own for, and so no library has. */
+/** True for a function that the planner implements itself, so it is in no library. */
 export function isBuiltIn(fn: string): boolean {
   return (
     OPERATORS.includes(fn) ||
@@ -65,7 +68,7 @@ export function isBuiltIn(fn: string): boolean {
   )
 }
 
-/** A call of a function of one argument: an error in it is the result, and the call is paid for all the same. */
+/** A unary operator. An error operand is propagated, and the call is still charged. */
 export function unaryStep(run: Unary, arg: Step, cost: CallCost): Step {
   const flat = cost === one
   return (frame) => {
@@ -77,7 +80,9 @@ export function unaryStep(run: Unary, arg: Step, cost: CallCost): Step {
   }
 }
 
-/** A call of a function of two arguments: both are evaluated, the first error is the result, the call is paid. */
+/**
+ * A binary operator. Evaluates both operands, propagates the first error, and is always charged.
+ */
 export function binaryStep(run: Binary, left: Step, right: Step, cost: CallCost): Step {
   const flat = cost === one
   return (frame) => {
@@ -89,12 +94,12 @@ export function binaryStep(run: Binary, left: Step, right: Step, cost: CallCost)
   }
 }
 
-/** Steps it takes to list one key of a map. */
+/** Work units for enumerating one key of a map. */
 const KEY_STEPS = 500
 
 /**
- * `a + b` of two texts. Long messages are joined from many parts, and the engine keeps such a text as its parts until somebody
- * reads it: its length in code points is known from them.
+ * String concatenation. JavaScript engines keep the result as a rope until it is read, so the frame
+ * remembers its code point count and `a + b + c + …` is charged without flattening it.
  */
 export function joinStep(left: Step, right: Step, cost: CallCost): Step {
   const general = (frame: Frame, a: CelResult, b: CelResult) => {
@@ -106,7 +111,7 @@ export function joinStep(left: Step, right: Step, cost: CallCost): Step {
     const a = left(frame)
     const b = right(frame)
     if (typeof a !== 'string' || typeof b !== 'string') return general(frame, a, b)
-    // Halves of one code point may meet where the texts do.
+    // A surrogate pair may span the boundary, and then the counts do not add up.
     if ((b.charCodeAt(0) & 0xfc00) === 0xdc00) return general(frame, a, b)
     const runes = frame.runesOf(a) + frame.runesOf(b)
     frame.spend(scaled(runes, TRAVERSAL))
@@ -187,8 +192,9 @@ function binaryBound(impl: Implementation, left: Step, right: Step, cost: CallCo
 }
 
 /**
- * A call that cel-go dispatches as a variadic function: it ends at the first argument that is an error, and unless that was
- * the last one the call itself is not paid. Of several implementations the first that takes the arguments runs.
+ * A call that cel-go dispatches as variadic. It stops at the first argument that is an error, and
+ * is then charged only if that was the last one. The first candidate that accepts the arguments
+ * runs.
  */
 export function dispatchStep(
   fn: string,
@@ -212,7 +218,9 @@ export function dispatchStep(
   }
 }
 
-/** A call of a function that is bound once and whose overload is not resolved: all arguments are evaluated, the call is paid. */
+/**
+ * An unresolved call of a `singleton` function. It evaluates all arguments and is always charged.
+ */
 export function singletonStep(
   fn: string,
   candidates: readonly Implementation[],
@@ -242,7 +250,7 @@ function dispatched(
   return noSuchOverload(fn)
 }
 
-/** `a && b` or `a || b`: the deciding value ends it; an error is the result only when nothing decides. */
+/** `a && b` or `a || b`. Short-circuits on the `deciding` value, which also absorbs errors. */
 export function logicalStep(terms: readonly Step[], deciding: boolean): Step {
   return (frame) => {
     let fault: CelError | undefined

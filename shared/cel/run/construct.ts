@@ -90,7 +90,7 @@ function fillMap(frame: Frame, entries: readonly EntryStep[], out: CelMap): CelE
   return undefined
 }
 
-/** Well-known messages that stand for the value they hold, with the value they have when it is not set. */
+/** The protobuf wrapper messages, which evaluate to the wrapped value, with their defaults. */
 const WRAPPERS: ReadonlyMap<string, CelValue> = new Map<string, CelValue>([
   ['google.protobuf.BoolValue', false],
   ['google.protobuf.BytesValue', new Uint8Array()],

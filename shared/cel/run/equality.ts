@@ -22,7 +22,7 @@ import {
 } from '../values.ts'
 import { toil } from './frame.ts'
 
-/** Steps of looking at one part of a list or map. */
+/** Work units for comparing one element of a list or map. */
 const PART_STEPS = 50
 
 /** CEL equality: never an error; numbers compare across types, values of different types are unequal. */
@@ -41,8 +41,8 @@ export function equals(a: CelValue, b: CelValue): boolean {
 }
 
 /**
- * The result of `a == b`. An opaque value on the left is equal only to its own kind: anything else but null beside it is an
- * error, as it is in the API server, and makes `!=` true.
+ * The result of `a == b`. As in the API server, an opaque left operand compared with anything but
+ * its own type or null is an error, which makes `!=` true.
  */
 export function equalResult(a: CelValue, b: CelValue): boolean | CelError {
   if (!(a instanceof Opaque) || b === null) return equals(a, b)

@@ -2,16 +2,19 @@ import { CelError, type CelResult, isPlainMap, ownField } from '../values.ts'
 import type { Frame } from './frame.ts'
 import { missing } from './qualify.ts'
 
-/** Selections by field name, the most common attribute there is; `test` when the last is the test of `has()`. */
+/**
+ * A chain of field selections, the most common attribute; `test` when it is the argument of
+ * `has()`.
+ */
 export interface FieldPath {
   names: readonly string[]
   test: boolean
 }
 
-/** Applies the same selections to a value in full generality, from selection `from` on. */
+/** The slow path: applies the selections from index `from` on to any kind of value. */
 export type Apply = (frame: Frame, value: CelResult, from: number) => CelResult
 
-/** The step for fields of a base that is JSON. All costs are single steps, so they are paid together where the path ends. */
+/** The fast path for field selections on plain JSON. Each costs 1, charged together at the end. */
 export function fieldPath(
   base: (frame: Frame) => CelResult,
   { names, test }: FieldPath,
@@ -39,7 +42,10 @@ function paid(frame: Frame, steps: number, value: CelResult): CelResult {
   return value
 }
 
-/** The path from `from` on at something that is no JSON map: it may evaluate a variable, so what is due is paid first. */
+/**
+ * Falls back to the slow path at a value that is not a JSON map. That may evaluate a variable, so
+ * the cost so far is charged first.
+ */
 function finish(frame: Frame, slow: Apply, value: CelResult, from: number, own: number): CelResult {
   if (value instanceof CelError) return paid(frame, own, value)
   frame.spendSteps(from)

@@ -5,11 +5,14 @@ import { type Frame, noSuchOverload } from './frame.ts'
 import { insertEntry, insertMap } from './insert.ts'
 
 /**
- * The loops of the standard macros without the general fold's bookkeeping. They spend what the fold would, step by step;
- * lists and maps are filled in place where the fold would copy them at every turn.
+ * Specialised loops for the standard macros. They charge the same costs in the same order as the
+ * general fold, but fill lists and maps in place instead of copying them on every iteration.
  */
 
-/** `all` (decided by false) and `exists` (decided by true): each turn pays the condition, the accumulator, the predicate. */
+/**
+ * `all` (decided by false) and `exists` (decided by true). Each iteration is charged for the loop
+ * condition, the accumulator and the predicate.
+ */
 export function quantifierStep(loop: Loop, predicate: Step, deciding: boolean): Step {
   // The condition reads the accumulator and tests it; that of `exists` negates it in between.
   const condition = deciding ? 3 : 2
@@ -36,16 +39,21 @@ function asFault(value: CelResult): CelError {
   return value instanceof CelError ? value : noSuchOverload()
 }
 
-/** What adds to the accumulator at one turn. */
+/** The options shared by the macros that build a list or map. */
 interface Gathering {
   predicate: Step | undefined
-  /** What making the empty accumulator costs, when it is first read. */
+  /** The cost of the empty accumulator, charged when it is first read. */
   initCost: number
-  /** After an error nothing more is evaluated to be added, and adding an error is not paid for. */
+  /**
+   * Kubernetes 1.38: after an error no more elements are evaluated, and adding an error is free.
+   */
   endsAtErrors: boolean
 }
 
-/** Runs the loop with the accumulator kept outside the frame; `add` gives the fault that becomes the accumulator, if any. */
+/**
+ * Runs the loop with the accumulator outside the frame. An error returned by `add` replaces the
+ * accumulator.
+ */
 function gather<T extends CelValue>(
   loop: Loop,
   { predicate, initCost, endsAtErrors }: Gathering,
@@ -83,13 +91,13 @@ function gather<T extends CelValue>(
   }
 }
 
-/** Cost of the one-element list a turn makes, and of adding it. */
+/** The cost of an iteration's one-element list, and of appending it. */
 export interface CollectCost {
   list: number
   add: number
 }
 
-/** `map` and `filter`: each turn makes a one-element list and adds it to the accumulator. */
+/** `map` and `filter`, charged as if each iteration appended a one-element list. */
 export function collectStep(
   loop: Loop,
   gathering: Gathering,
@@ -112,7 +120,10 @@ export function collectStep(
   )
 }
 
-/** `transformMap`: each turn puts a value under a key. A fault so far ends the turn, as it ends the variadic call. */
+/**
+ * `transformMap`: each iteration inserts one entry. An earlier error skips it, as it would stop the
+ * variadic call.
+ */
 export function insertStep(loop: Loop, gathering: Gathering, key: Step, value: Step): Step {
   return gather(
     loop,
@@ -130,7 +141,7 @@ export function insertStep(loop: Loop, gathering: Gathering, key: Step, value: S
   )
 }
 
-/** `transformMapEntry`: each turn adds the entries of a map. */
+/** `transformMapEntry`: each iteration inserts the entries of a map. */
 export function insertAllStep(loop: Loop, gathering: Gathering, entries: Step): Step {
   return gather(
     loop,

@@ -2,7 +2,7 @@ import { CelError, CelMap, type CelValue, isList, isMap, typeName } from '../val
 import type { Step } from './attribute.ts'
 import type { Frame } from './frame.ts'
 
-/** What a comprehension runs over, and the slots of the frame's locals its variables have. */
+/** The range of a comprehension, and the local slots of its iteration variables. */
 export interface Loop {
   range: Step
   first: number
@@ -18,7 +18,7 @@ export interface FoldParts {
   accu: number
 }
 
-/** A comprehension in full generality: the accumulator is made when it is first read, as cel-go does. */
+/** A general comprehension. As in cel-go, the accumulator is initialised on first read. */
 export function foldStep(loop: Loop, parts: FoldParts): Step {
   return (frame) => {
     const range = loop.range(frame)
@@ -34,7 +34,7 @@ export function foldStep(loop: Loop, parts: FoldParts): Step {
   }
 }
 
-/** The local variable's value; an accumulator that was not yet read is initialised now. */
+/** The step that reads an accumulator, initialising it on first use. */
 export function accumulatorRead(slot: number, init: Step): Step {
   return (frame) => {
     const known = frame.locals[slot]
@@ -46,8 +46,9 @@ export function accumulatorRead(slot: number, init: Step): Step {
 }
 
 /**
- * Runs the turn for each element, its variables set, until it gives false; the error when the range is nothing to run over.
- * One variable takes list elements and map keys, two take index and element, or key and value.
+ * Binds the iteration variables and calls `turn` for each element until it returns false. One
+ * variable gets list elements or map keys; two get index and element, or key and value. Returns an
+ * error if the range is not iterable.
  */
 export function iterate(
   frame: Frame,
@@ -81,7 +82,7 @@ function* entriesOf(
   map: CelMap | { [key: string]: CelValue },
 ): Generator<[CelValue, CelValue]> {
   if (map instanceof CelMap) yield* map.entries()
-  // Every key the map listed is its own.
+  // `keysOf` lists own properties only.
   else for (const key of frame.keysOf(map)) yield [key, map[key] as CelValue]
 }
 

@@ -2,30 +2,32 @@ import { CEL_MAX_UNPAID_STEPS, CEL_PER_CALL_COST } from '../../limits.ts'
 import type { Budget, Host } from '../types.ts'
 import { CelError, type CelResult, type CelValue, runeCount } from '../values.ts'
 
-/** What the names of an expression stand for: plain JSON, a CEL value, or a thunk that gives one when first used. */
+/** Variable bindings: plain JSON, a CEL value, or a thunk that is called on first use. */
 export type Activation = Readonly<Record<string, unknown>>
 
-/** What one evaluation may use. */
 export interface EvaluateOptions {
   host?: Host
-  /** Drawn from by several evaluations together; the run ends as soon as it is spent. */
+  /** Shared by several evaluations; the run stops as soon as it is exceeded. */
   budget?: Budget
-  /** Cost of this run alone; the API server's per-call limit when absent. */
+  /** The cost limit of this run alone. Defaults to the API server's per-call limit. */
   limit?: number
 }
 
-/** A JSON map with more keys than this has them listed once a run. */
+/** The keys of a JSON map larger than this are cached for the run. */
 const LARGE_MAP = 256
-/** A text longer than this is worth counting when a call of flat cost reads it, characters. */
+/** A constant-cost call on a string longer than this, in characters, counts as uncharged work. */
 const LONG_TEXT = 4096
 
-/** cel-go's text when a program passes its limit. */
+/** cel-go's message when a program exceeds its cost limit. */
 const LIMIT_MESSAGE = 'operation cancelled: actual cost limit exceeded'
-/** The API server's text when a group of expressions passes its budget. */
+/** The API server's message when a group of expressions exceeds its budget. */
 const BUDGET_MESSAGE =
   'validation failed due to running out of cost budget, no further validation rules will be run'
 
-/** Ends an evaluation from inside: the cost limit, or a fault cel-go ends the whole run for. Never leaves `evaluate`. */
+/**
+ * Thrown to abort an evaluation, at the cost limit or on an error that is fatal in cel-go. Never
+ * escapes `evaluate`.
+ */
 export class Stop {
   readonly code: 'cost' | 'evaluation'
   readonly message: string
@@ -35,14 +37,14 @@ export class Stop {
   }
 }
 
-/** Ends the run of a variable, and of the expression that asked for it: the budget both draw from is spent. */
+/** The shared budget is spent: aborts both a variable and the expression that reads it. */
 export class BudgetStop extends Stop {
   constructor() {
     super('cost', BUDGET_MESSAGE)
   }
 }
 
-/** One run of one program: its variables, its locals, its cost so far. */
+/** The state of one run of a program: its variables, locals and cost so far. */
 export class Frame {
   cost = 0
   readonly options: EvaluateOptions
@@ -75,7 +77,7 @@ export class Frame {
   resolve(name: string): CelResult | undefined {
     if (!Object.hasOwn(this.#activation, name)) return undefined
     const value = this.#activation[name]
-    // What is no function is JSON or a CEL value by the activation's contract.
+    // By the activation's contract, anything but a thunk is JSON or a CEL value.
     if (typeof value !== 'function') return value as CelResult
     const known = this.#thunks?.get(name)
     if (known !== undefined) return known
@@ -85,7 +87,10 @@ export class Frame {
     return made
   }
 
-  /** The keys of a JSON map. Those of a large one are kept for this run: loops ask for them at each turn, at next to no cost. */
+  /**
+   * The keys of a JSON map. They are cached for a large one, because a loop can request them on
+   * every iteration at almost no CEL cost.
+   */
   keysOf(map: { [key: string]: CelValue }): readonly string[] {
     const known = this.#keys?.get(map)
     if (known !== undefined) return known
@@ -97,19 +102,22 @@ export class Frame {
     return keys
   }
 
-  /** Number of code points; of the text last joined it is known, and the text need not be read for it. */
+  /** The number of code points, without a scan if `text` is the last concatenation. */
   runesOf(text: string): number {
     return text === this.#joined ? this.#joinedRunes : runeCount(text)
   }
 
-  /** Two texts in one, whose number of code points is that of both. */
+  /** Records the result of a concatenation and its code point count for `runesOf`. */
   joined(text: string, runes: number): string {
     this.#joined = text
     this.#joinedRunes = runes
     return text
   }
 
-  /** Counts work that the cost does not pay for, in steps of about a nanosecond; past the bound the run is over. */
+  /**
+   * Counts work that CEL's cost model does not charge for, in work units of about a nanosecond.
+   * Aborts the run past the bound.
+   */
   toil(steps: number): void {
     this.#toil += steps
     if (this.#toil > CEL_MAX_UNPAID_STEPS) {
@@ -117,18 +125,21 @@ export class Frame {
     }
   }
 
-  /** Counts an argument that a call of flat cost reads through. */
+  /** Counts the work of scanning a long string in a constant-cost call. */
   toilOver(value: CelResult): void {
     if (typeof value === 'string' && value.length > LONG_TEXT) this.toil(value.length)
   }
 
-  /** Adds to the cost; past the limit the run is over. */
+  /** Charges a cost and aborts the run past the limit. */
   spend(cost: number): void {
     this.cost += cost
     if (this.cost > this.#limit) this.#stop()
   }
 
-  /** Adds single steps one after the other: past the limit the cost is that of the step that passed it. */
+  /**
+   * Equivalent to calling `spend(1)` this many times: the cost stops at the unit that exceeds the
+   * limit.
+   */
   spendSteps(steps: number): void {
     this.cost += steps
     if (this.cost <= this.#limit) return
@@ -161,10 +172,12 @@ export function noSuchOverload(name?: string): CelError {
   return new CelError(name === undefined ? 'no such overload' : `no such overload: ${name}`)
 }
 
-/** The run that is under way: an evaluation is synchronous, so there is one at a time, and those of its variables within. */
+/**
+ * The current frame. Evaluation is synchronous, so runs can nest (variables) but never interleave.
+ */
 let running: Frame | undefined
 
-/** Makes `toil` count on this frame, or on none; gives what it counted on before, to be put back. */
+/** Sets the current frame and returns the previous one, which the caller must restore. */
 export function begin(frame: Frame | undefined): Frame | undefined {
   const outer = running
   running = frame
@@ -172,8 +185,8 @@ export function begin(frame: Frame | undefined): Frame | undefined {
 }
 
 /**
- * Counts work on the run that is under way, if any, for whatever walks through a value. A list that holds another one twice,
- * which holds another one twice, is small to make and has no end of parts to look at.
+ * Counts uncharged work on the current frame, if any. Code that traverses a value must call it: a
+ * list that holds another list twice, and so on, is cheap to build but exponential to traverse.
  */
 export function toil(steps: number): void {
   running?.toil(steps)

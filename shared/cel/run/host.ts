@@ -4,7 +4,7 @@ import type { Frame } from './frame.ts'
 import type { Guard, Implementation } from './implementation.ts'
 import { toJson } from './to-json.ts'
 
-/** The answer of the host of this run. One that is not known yet is an error, and marks the run as pending. */
+/** Calls the host. A pending answer yields an error value and marks the run as pending. */
 export function callHost(frame: Frame, name: string, args: readonly JsonValue[]): CelResult {
   const { host } = frame.options
   if (host === undefined) return new CelError(`${name}: no host answers here`)

@@ -17,16 +17,21 @@ import {
 } from '../values.ts'
 import type { Frame } from './frame.ts'
 
-/** True when a value may be passed as a parameter of some type; lists and maps are judged by their first entry, as cel-go does. */
+/**
+ * The run-time type check of an argument. As in cel-go, only the first entry of a list or map is
+ * checked.
+ */
 export type Guard<T extends CelValue = CelValue> = (value: CelValue) => value is T
 
 /** One overload of a function as the planner needs it. */
 export interface Implementation {
   /** Function name, the same for all overloads of one function. */
   readonly fn: string
-  /** One guard for each parameter; undefined takes any number of anything. */
+  /** One guard for each parameter; undefined accepts any arguments. */
   readonly args: readonly Guard[] | undefined
-  /** Takes exactly the arguments (values, never errors, past their guards), then the frame. */
+  /**
+   * Receives the arguments, which have passed their guards and are never errors, then the frame.
+   */
   readonly call: (...args: never[]) => CelResult
   /** cel-go binds it as a variadic function: it stops at the first argument that is an error, at no cost of its own. */
   readonly variadic?: true
@@ -38,7 +43,14 @@ export interface Implementation {
   readonly eager?: true
 }
 
-/** Overload id → implementation. */
+/**
+ * Implementations by overload id. The id ties together the parts of a CEL function:
+ * - compile/declare/ declares its signature, and compile/profiles.ts adds it to profiles;
+ * - library/ implements it, and library/tiers/ decides what it is loaded with;
+ * - run/cost/ prices it, if it costs anything but 1.
+ *
+ * Operators and `size` are in no library (see `isBuiltIn`); macros are in compile/parse/macros.ts.
+ */
 export type Library = Readonly<Record<string, Implementation>>
 
 type V = CelValue
@@ -104,7 +116,10 @@ export function invoke(impl: Implementation, args: readonly CelValue[], frame: F
   return call(...args, frame)
 }
 
-/** The result of an implementation for these arguments: sums of lists are copied together where a list is wanted. */
+/**
+ * Calls an implementation, flattening `Concat` arguments if its guards need arrays. Undefined when
+ * the guards reject the arguments.
+ */
 export function callWith(
   impl: Implementation,
   args: readonly CelValue[],

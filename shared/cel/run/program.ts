@@ -8,7 +8,7 @@ export type RunResult =
   | { kind: 'value'; value: CelValue; cost: number }
   | { kind: 'error'; message: string; code: 'evaluation' | 'cost' | 'pending'; cost: number }
 
-/** A planned expression, ready to run any number of times, at the same time too. */
+/** A planned expression. It holds no state of a run, so concurrent requests can share it. */
 export class Program {
   readonly checked: CheckedExpression
   readonly #step: Step
@@ -28,7 +28,9 @@ export class Program {
     return outcome
   }
 
-  /** The same for a variable of another run: what it spends and whether anything was pending goes to that run. */
+  /**
+   * Evaluates a policy variable for the run `parent`, and charges its cost to that run's budget.
+   */
   evaluateFor(parent: Frame, activation: Activation): RunResult & { pending: boolean } {
     const { limit: _, ...options } = parent.options
     const frame = new Frame(activation, this.#slots, options)
@@ -55,7 +57,10 @@ export class Program {
   }
 }
 
-/** A run that ended from inside. Whatever else was thrown (a text past the engine's limit) is a fault of the evaluation too. */
+/**
+ * The result of an aborted run. Any exception other than a Stop, such as an over-long string,
+ * becomes an evaluation error.
+ */
 function stopped(thrown: unknown, cost: number): RunResult {
   if (thrown instanceof Stop) {
     return { kind: 'error', message: thrown.message, code: thrown.code, cost }

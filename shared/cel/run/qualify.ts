@@ -29,8 +29,8 @@ export function qualify(frame: Frame, object: CelValue, key: CelValue): CelResul
 }
 
 /**
- * The value of `object[key]`, undefined when there is none, or an error. What is neither map nor list has no keys: asked
- * strictly or not, that is an absence, not a fault of its own.
+ * The value of `object[key]`, undefined if absent, or an error. Selecting from a value that has no
+ * keys, such as a scalar, is an absence rather than a type error.
  */
 export function qualifyIfPresent(
   frame: Frame,
@@ -55,19 +55,19 @@ export function testPresence(frame: Frame, object: CelValue, key: CelValue): boo
   return found instanceof CelError ? found : found !== undefined
 }
 
-/** The value of a message field that was not set: the checker has seen to it that there is such a field. */
+/** The default of an unset message field. The checker has ensured that the field exists. */
 function unsetField(type: string, field: CelValue): CelValue {
   return type === 'JSONPatch' && field !== 'value' ? '' : null
 }
 
-/** cel-go's words for a key that is not there. */
+/** cel-go's error for a missing key or index. */
 export function missing(object: CelValue, key: CelValue): CelError {
   return new CelError(
     isList(object) ? `index out of bounds: ${debugText(key)}` : `no such key: ${debugText(key)}`,
   )
 }
 
-/** The place a key means in a list (negative or past the end: none there), or an error for a key that is no index. */
+/** A key as a list index, possibly out of bounds; an error if it cannot be an index. */
 export function listIndex(key: CelValue): number | CelError {
   if (typeof key === 'number' && Number.isSafeInteger(key)) return key
   if (typeof key === 'bigint') return -1

@@ -52,7 +52,7 @@ function call(
   return (impl.call as (...args: readonly (CelValue | Regex)[]) => CelResult)(...args)
 }
 
-/** Compiles patterns and keeps the last one: loops apply one pattern to many texts. */
+/** Compiles patterns and caches the last one: loops apply one pattern to many strings. */
 function memoised(engine: RegexEngine): (pattern: string) => Regex | CelError {
   let last: { pattern: string; compiled: Regex | CelError } | undefined
   return (pattern) => {

@@ -19,17 +19,21 @@ import {
 } from '../values.ts'
 import { toil } from './frame.ts'
 
-/** Largest result, characters of text and parts of other kinds together: a value that holds others twice is larger than it looks. */
+/**
+ * The largest result, in string characters plus nodes. Shared references can make a small value
+ * expand exponentially.
+ */
 const MAX_SIZE = 4_000_000
 
-/** Size that a result may still have. */
+/** The remaining size allowance. */
 interface Room {
   left: number
 }
 
 /**
- * The value as JSON, or the error when it has none (types) or is too large: bytes as base64, timestamps and durations as text,
- * uint as an integer, opaque values as their key, an absent optional as null, map keys as text. Plain JSON may be given as it is.
+ * Converts a value to JSON: bytes to base64; timestamps, durations and map keys to strings; a uint
+ * to an integer; an opaque value to its key; an empty optional to null. Plain JSON is valid input.
+ * Type values and oversized results are errors.
  */
 export function toJson(value: CelValue): JsonValue | CelError {
   return convert(value, { left: MAX_SIZE })
@@ -42,7 +46,7 @@ function convert(value: CelValue, room: Room): JsonValue | CelError {
   return typeof value === 'object' ? objectToJson(value, room) : value
 }
 
-/** Steps of converting one part. */
+/** Work units for converting one node. */
 const PART_STEPS = 100
 
 function objectToJson(value: CelValue & (object | null), room: Room): JsonValue | CelError {

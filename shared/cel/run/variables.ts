@@ -3,7 +3,7 @@ import type { Activation, Frame } from './frame.ts'
 import type { Program } from './program.ts'
 import { LazyMap } from './qualify.ts'
 
-/** A policy variable: its program, or why it has none. */
+/** A policy variable: its program, or its compile error. */
 export interface NamedProgram {
   name: string
   program: Program | { fault: string }
@@ -15,8 +15,9 @@ interface Memo {
 }
 
 /**
- * The value of the name `variables`: each is evaluated when first used and kept, errors too, for as long as this object
- * lives: one pass over one group of expressions. Their cost is counted here and drawn from the budget of whoever asked.
+ * The value of `variables`, for one pass over one group of expressions. Each variable is evaluated
+ * on first use and memoised, errors included. Its cost is added up here and charged to the budget
+ * of the expression that reads it.
  */
 export class Variables extends LazyMap {
   /** Cost of all variables evaluated so far. */
@@ -32,7 +33,7 @@ export class Variables extends LazyMap {
     this.#activation = { ...activation, variables: this }
   }
 
-  /** Cost so far, and forgotten: what the next expression of the group adds is then counted from 0. */
+  /** Returns the cost so far and resets it for the next expression of the group. */
   takeCost(): number {
     const { cost } = this
     this.cost = 0

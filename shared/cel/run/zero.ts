@@ -11,10 +11,12 @@ import {
 } from '../values.ts'
 import { TIMESTAMP_MIN } from './arithmetic.ts'
 
-/** True for the zero value of a type: false, 0, "", empty, null, and for a timestamp the first of year 1, as in Go. An optional has none. */
+/**
+ * True for a type's zero value: false, 0, "", empty, null and, as in Go, the timestamp at the start
+ * of year 1. Never true for an optional.
+ */
 export function isZero(value: CelValue): boolean {
   if (value === null || value === false || value === '') return true
-  // Loose equality: 0, -0 and 0n are all zero.
   if (typeof value === 'number' || typeof value === 'bigint') return Number(value) === 0
   if (value instanceof JsonDouble) return value.value === 0
   if (value instanceof Uint) return value.value === 0n

@@ -7,7 +7,7 @@ import { isBuiltIn } from '#shared/cel/run/call.ts'
 import type { Library } from '#shared/cel/run/implementation.ts'
 import type { Profile } from '#shared/cel/types.ts'
 
-/** Both sides of the checker: what it lets through must have something that runs, and what runs must be reachable. */
+/** Every declared overload must be implemented, and every implementation must be declared. */
 
 const LIBRARIES: Readonly<Record<Profile, Library>> = {
   kubernetes: kubernetesLibrary,

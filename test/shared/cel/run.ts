@@ -53,7 +53,7 @@ export function programOf(expression: string, profile: Profile = 'kubernetes'): 
   return planned.program
 }
 
-/** What an expression gives. */
+/** Evaluates an expression. */
 export function run(
   expression: string,
   activation: Activation = {},
@@ -63,7 +63,7 @@ export function run(
   return programOf(expression, profile).evaluate(activation, rest)
 }
 
-/** A value in the notation of tables: literals as CEL has them, `none`, `error`. */
+/** Renders a result for test tables: a CEL literal, `none` or `error`. */
 export function show(outcome: RunResult): string {
   return outcome.kind === 'value' ? text(toTagged(outcome.value)) : 'error'
 }

@@ -33,13 +33,13 @@ import {
 } from '../type.ts'
 import { instantiate, mostGeneral, Substitution, TypeLimit } from './infer.ts'
 
-/** A fault of the check, at a UTF-16 offset. */
+/** A type error at a UTF-16 offset. */
 export interface CheckFault {
   offset: number
   message: string
 }
 
-/** The outcome of a check. With faults, `ast` and `types` are not to be used. */
+/** If there are faults, the tree and its types must not be used. */
 export interface CheckResult {
   /** The same tree, names resolved and overloads attached. */
   ast: Node
@@ -51,8 +51,8 @@ export interface CheckResult {
 }
 
 /**
- * Infers the type of every node by cel-go's algorithm and resolves every name. The tree given is changed: identifiers get
- * their full names, calls the ids of all overloads that match.
+ * Infers the type of every node with cel-go's algorithm and resolves every name. Mutates the tree:
+ * identifiers get their qualified names, calls the ids of all matching overloads.
  */
 export function check(ast: Node, places: Places, environment: Environment): CheckResult {
   const checker = new Checker(places, environment)
@@ -67,12 +67,12 @@ export function check(ast: Node, places: Places, environment: Environment): Chec
   }
 }
 
-/** Variables of folds, innermost last. */
+/** The comprehension variables of one nesting level. */
 type Scope = Map<string, Type>
 
 class Checker {
   readonly faults: CheckFault[] = []
-  /** The last node that was begun. */
+  /** The node entered last, where a `TypeLimit` is reported. */
   reached: Node | undefined
   readonly #places: Places
   readonly #environment: Environment
@@ -85,7 +85,7 @@ class Checker {
     this.#environment = environment
   }
 
-  /** Checks a node; what comes back takes its place in the tree. */
+  /** Checks a node and returns the node that replaces it in the tree. */
   check(node: Node): Node {
     this.reached = node
     switch (node.k) {
@@ -147,7 +147,7 @@ class Checker {
     return undefined
   }
 
-  /** What a name without dots stands for: a variable of a fold, else a declared name. */
+  /** Resolves an identifier: to a comprehension variable, else to a declared name. */
   #resolve(name: string): { name: string; type: Type } | undefined {
     const local = this.#local(name)
     return local === undefined ? this.#resolveGlobal(name) : { name, type: local }
@@ -157,7 +157,7 @@ class Checker {
     for (const candidate of this.#environment.candidates(name)) {
       const type = this.#environment.ident(candidate)
       if (type === undefined) continue
-      // A variable of a fold hides the declared one: the dot keeps them apart when the program runs.
+      // A comprehension variable shadows this name; the leading dot distinguishes them at run time.
       const hidden = this.#local(candidate) !== undefined
       return { name: hidden ? `.${candidate}` : candidate, type }
     }
@@ -174,7 +174,7 @@ class Checker {
     return this.#typed(node, found.type)
   }
 
-  /** `a.b.c` as a declared name with dots; undefined when the node is something else. */
+  /** The node as a candidate qualified name `a.b.c`; undefined when it cannot be one. */
   #qualifiedName(node: Node): string | undefined {
     const root = rootOf(node)
     if (root === undefined || !this.#environment.mayQualify(root)) return undefined
@@ -324,7 +324,7 @@ class Checker {
     return { overloads, type }
   }
 
-  /** `&&` and `||` report each operand that is not a bool at its own place. */
+  /** `&&` and `||` report a separate error for each operand that is not a bool. */
   #logical(node: CallNode, fn: CheckedFunction): Node {
     let ok = true
     for (const arg of node.args) {
@@ -366,7 +366,7 @@ class Checker {
     return this.#typed(node, mapOf(key, value))
   }
 
-  /** The type of an element; one written with `?` must be optional and counts as what is inside. */
+  /** The type of an element. One written with `?` must be optional and yields the wrapped type. */
   #entryType(node: Node, optional: boolean): Type {
     const type = this.#typeOf(node)
     if (!optional || isOptional(type)) return optional ? unwrapOptional(type) : type
@@ -374,7 +374,7 @@ class Checker {
     return type
   }
 
-  /** The type of elements of both types: the more general one, `dyn` when they have nothing in common. */
+  /** The common type of two elements: the more general one, or `dyn` if they do not unify. */
   #joined(before: Type | undefined, type: Type): Type {
     if (before === undefined) return type
     return this.#substitution.assignable(before, type) ? mostGeneral(before, type) : DYN

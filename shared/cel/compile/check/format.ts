@@ -2,13 +2,13 @@ import type { CallNode, Node } from '../../ast.ts'
 import { childrenOf } from '../../tree.ts'
 import type { Type, TypeKind } from '../type.ts'
 
-/** What is wrong with a format call, and the node it is wrong at. */
+/** An error in a `format` call and the node to report it at. */
 export interface FormatFault {
   node: Node
   message: string
 }
 
-/** Types a clause takes, and cel-go's words for them. */
+/** The argument types a clause accepts, and cel-go's error message for any other. */
 interface Clause {
   kinds: ReadonlySet<TypeKind>
   message: string
@@ -27,7 +27,7 @@ const STRING_CLAUSE = clause(
   'string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and timestamps',
 )
 
-/** The first generation, which the API server pins. */
+/** cel-go's original formatter, which the API server pins. */
 const CLAUSES: Clauses = {
   s: STRING_CLAUSE,
   d: clause('int uint', 'decimal clause can only be used on integers'),
@@ -58,8 +58,8 @@ const MIXED_CLAUSES: Clauses = {
 }
 
 /**
- * What is wrong with `"…".format([…])` when both are literals: a clause that does not exist, an argument it does not take,
- * too few arguments or too many.
+ * Validates `"…".format([…])` when both are literals. Finds an unknown clause, an argument of the
+ * wrong type, and too few or too many arguments.
  */
 export function formatFault(
   call: CallNode,
@@ -120,7 +120,7 @@ function refused(node: Node, { kinds }: Clause, typeOf: (node: Node) => Type): N
   return kind === 'dyn' || kinds.has(kind) ? undefined : node
 }
 
-/** The first part of a value, through list and map literals, that has no text form. */
+/** The first node that `%s` cannot format, searching through list and map literals. */
 function unprintable(node: Node, typeOf: (node: Node) => Type): Node | undefined {
   const bad = refused(node, STRING_CLAUSE, typeOf)
   if (bad !== undefined || (node.k !== 'list' && node.k !== 'map')) return bad

@@ -9,22 +9,22 @@ export class TypeLimit extends Error {
 }
 
 /**
- * What is known about type variables while an expression is checked. The rules are cel-go's, down to the order in which
- * variables are bound: which overloads match depends on it.
+ * The bindings of type variables during a check. Follows cel-go down to the order in which
+ * variables are bound, because that order decides which overloads match.
  */
 export class Substitution {
   readonly #bound: (Type | undefined)[] = []
-  /** Changes since the start, to take back those of an attempt that failed. */
+  /** The undo log, for rolling back a failed unification. */
   readonly #trail: { index: number; before: Type | undefined }[] = []
   #count = 0
   #steps = 0
 
-  /** A type variable that is bound to nothing. */
+  /** A new, unbound type variable. */
   fresh(): Type {
     return paramOf(`_var${this.#count}`, this.#count++)
   }
 
-  /** The index the next `count` type variables start at; they are taken. */
+  /** Allocates `count` type variables and returns the index of the first. */
   reserve(count: number): number {
     const base = this.#count
     this.#count += count

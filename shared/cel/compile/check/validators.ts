@@ -9,7 +9,7 @@ import { printType, sameType, type Type, unwrapOptional } from '../type.ts'
 import type { CheckFault, CheckResult } from './check.ts'
 import { formatFault } from './format.ts'
 
-/** The environment's own rules on a tree that has its types: every violation, at its place. */
+/** Runs the environment's AST validators on a checked tree and returns every violation. */
 export function validate(
   checked: CheckResult,
   places: Places,
@@ -41,7 +41,7 @@ function rulesOf(environment: Environment, checked: CheckResult, report: Report)
   return rules
 }
 
-// --- list and map literals of one type
+// --- homogeneous list and map literals
 
 function oneType(checked: CheckResult, report: Report): Rule {
   return (node, ancestors) => {
@@ -89,7 +89,7 @@ function mismatch(expected: Type, found: Type): string {
   return `expected type '${printType(expected)}' but found '${printType(found)}'`
 }
 
-// --- constant arguments that can never be right
+// --- invalid constant arguments
 
 function literalArguments(environment: Environment, report: Report): Rule {
   const isInvalid: Readonly<Record<string, (value: ConstNode['value']) => boolean>> = {

@@ -60,25 +60,28 @@ const SHARED: ObjectTypes = {
   },
 }
 
-/** `request` and `namespaceObject` as the API server declares them (kubernetes-admission.md 5.3). */
+/** The types of `request` and `namespaceObject` as the API server declares them. */
 export const ADMISSION_TYPES: ObjectTypes = { ...SHARED, 'kubernetes.AdmissionRequest': REQUEST }
 
-/** The same as Kyverno declares them: `request` has the objects too. */
+/** The admission types as Kyverno declares them: `request` also has `object` and `oldObject`. */
 export const KYVERNO_ADMISSION_TYPES: ObjectTypes = {
   ...SHARED,
   'kubernetes.AdmissionRequest': { ...REQUEST, object: 'dyn', oldObject: 'dyn' },
 }
 
-/** What mutating admission policies build: any field of `Object` and of the types under it, and JSON patch operations. */
+/**
+ * The types that mutating admission policies construct. `Object` and its nested types accept any
+ * field.
+ */
 export const PATCH_TYPES: ObjectTypes = {
   JSONPatch: { op: 'string', path: 'string', from: 'string', value: 'dyn' },
   Object: { '*': 'dyn' },
 }
 
-/** The name under which the types of an object's fields start, as in `Object.spec.template`. */
+/** The root of nested object type names such as `Object.spec.template`. */
 export const PATCH_OBJECT = 'Object'
 
-/** The variables of a validation without params (kubernetes-admission.md 5.3). */
+/** The variables of a ValidatingAdmissionPolicy expression, without `params`. */
 export const ADMISSION_VARIABLES: Readonly<Record<string, TypeName>> = {
   object: 'dyn',
   oldObject: 'dyn',

@@ -54,7 +54,7 @@ export const SET_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('sets.intersects', overload('list_sets_intersects_list', ['list(T)', 'list(T)'], 'bool')),
 ]
 
-/** What the two-variable macros expand to besides operators. */
+/** The internal function that `transformMap` and `transformMapEntry` expand to. */
 export const COMPREHENSION_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn(
     'cel.@mapInsert',

@@ -14,7 +14,7 @@ export interface OverloadDeclaration {
 
 export interface FunctionDeclaration {
   name: string
-  /** Answered by the host: a program that calls it has this name among its needs. */
+  /** Marks a host function: an expression that calls it lists this string in its `needs`. */
   host?: string
   overloads: readonly OverloadDeclaration[]
 }
@@ -24,12 +24,12 @@ export function fn(name: string, ...overloads: OverloadDeclaration[]): FunctionD
   return { name, overloads }
 }
 
-/** A function the host answers; programs need it by its own name. */
+/** A host function, listed in `needs` under its own name. */
 export function hostFn(name: string, ...overloads: OverloadDeclaration[]): FunctionDeclaration {
   return { name, host: name, overloads }
 }
 
-/** A function the host answers, one of several that go by the name of their port. */
+/** A host function, listed in `needs` under the name of the port that serves it. */
 export function portFn(
   port: string,
   name: string,
@@ -38,7 +38,10 @@ export function portFn(
   return { name, host: port, overloads }
 }
 
-/** A signature `name(args) → result`. Single capital letters, with a digit or without, are type variables. */
+/**
+ * A global overload, `name(args) → result`. A capital letter with an optional digit is a type
+ * variable.
+ */
 export function overload(
   id: string,
   args: readonly TypeName[],
@@ -48,7 +51,7 @@ export function overload(
   return typeParams.length === 0 ? { id, args, result } : { id, args, result, typeParams }
 }
 
-/** A signature `target.name(rest) → result`. */
+/** A member overload, `target.name(rest) → result`. */
 export function member(
   id: string,
   args: readonly TypeName[],

@@ -73,7 +73,7 @@ export const ENCODER_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('base64.decode', overload('base64_decode_string', ['string'], 'bytes')),
 ]
 
-/** cel-go's `regex.` functions, apart from the API server's `find` and `findAll`. */
+/** cel-go's `regex.*` extension, as opposed to the API server's `find` and `findAll`. */
 export const REGEX_EXTENSION_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn(
     'regex.extract',

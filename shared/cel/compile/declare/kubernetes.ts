@@ -86,7 +86,6 @@ export const QUANTITY_FUNCTIONS: readonly FunctionDeclaration[] = [
   ),
 ]
 
-/** IP addresses. */
 export const IP_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('ip', overload('string_to_ip', ['string'], IP)),
   fn('isIP', overload('is_ip', ['string'], 'bool')),
@@ -100,7 +99,6 @@ export const IP_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('string', overload('ip_to_string', [IP], 'string')),
 ]
 
-/** IP networks. */
 export const CIDR_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('cidr', overload('string_to_cidr', ['string'], CIDR)),
   fn('isCIDR', overload('is_cidr', ['string'], 'bool')),
@@ -120,7 +118,7 @@ export const CIDR_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('string', overload('cidr_to_string', [CIDR], 'string')),
 ]
 
-/** What cel-go's own network library has besides. */
+/** In cel-go's network extension, and in Kubernetes from 1.38. */
 export const CIDR_MASK_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('isMask', member('cidr_is_mask', [CIDR], 'bool')),
 ]
@@ -206,7 +204,7 @@ export const AUTHORIZER_SELECTOR_FUNCTIONS: readonly FunctionDeclaration[] = [
   ),
 ]
 
-/** With mutating admission policies. */
+/** Available only to mutating admission policies. */
 export const JSON_PATCH_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('jsonpatch.escapeKey', overload('string_jsonpatch_escapeKey_string', ['string'], 'string')),
 ]

@@ -3,11 +3,14 @@ import type { TypeName } from '../../types.ts'
 import type { ObjectTypes } from './admission.ts'
 import { type FunctionDeclaration, fn, member, overload, portFn } from './declaration.ts'
 
-/** Kyverno's own libraries (image-validating-policy.md 2.7). What needs something from outside is declared for one port each. */
+/**
+ * Declarations of Kyverno's own CEL libraries. Host functions are grouped by the port that serves
+ * them.
+ */
 
 const OBJECT = 'map(string, any)'
 
-/** Functions of newer versions are spelled with a small letter, and with a prefix; the older spellings stay. */
+/** Newer Kyverno versions spell these functions in camelCase and still accept PascalCase. */
 type Spelling = 'pascal' | 'camel'
 const SPELLINGS: readonly Spelling[] = ['pascal', 'camel']
 
@@ -53,7 +56,7 @@ const RESOURCE_FUNCTIONS: readonly FunctionDeclaration[] = SPELLINGS.flatMap((sp
   ]
 })
 
-/** The same of a namespaced policy: it has one namespace, so nothing says which. */
+/** The `resource` functions of a namespaced policy, which take no namespace argument. */
 export const NAMESPACED_RESOURCE_FUNCTIONS: readonly FunctionDeclaration[] = SPELLINGS.flatMap(
   (spelling) => {
     const of = (id: string, args: readonly TypeName[]) =>
@@ -123,7 +126,7 @@ const HTTP_FUNCTIONS: readonly FunctionDeclaration[] = SPELLINGS.flatMap((spelli
   ]
 })
 
-/** A function and its newer spelling with a prefix. */
+/** Declares a function under its bare name and under its newer, prefixed name. */
 function prefixed(
   prefix: string,
   name: string,
@@ -143,7 +146,7 @@ const RANDOM_FUNCTIONS: readonly FunctionDeclaration[] = [
   ...prefixed('random', 'random', 'random_string_default_expr', [], 'string'),
 ].map((declaration) => ({ ...declaration, host: 'random' }))
 
-/** Functions that need nothing from outside. */
+/** The pure functions, which need no host. */
 export const KYVERNO_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('unmarshal', member('unmarshal_string_dyn', [KYVERNO.json, 'dyn'], 'dyn')),
   fn('marshal', member('marshal_dyn_string', [KYVERNO.json, 'dyn'], 'string')),
@@ -169,7 +172,9 @@ export const KYVERNO_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('time.truncate', overload('time_truncate', ['timestamp', 'duration'], 'timestamp')),
 ]
 
-/** What the host of an evaluation may answer. A policy that calls one has the port among the needs of its program. */
+/**
+ * A group of host functions. An expression that calls one of them lists the port in its `needs`.
+ */
 export type KyvernoPort =
   | 'resource'
   | 'globalContext'
@@ -179,7 +184,7 @@ export type KyvernoPort =
   | 'random'
   | 'time'
 
-/** Functions by the port that answers them: only those are declared that somebody answers. */
+/** Host functions by port, so that an environment declares only those its host serves. */
 export const KYVERNO_PORTS: Readonly<Record<KyvernoPort, readonly FunctionDeclaration[]>> = {
   resource: RESOURCE_FUNCTIONS,
   globalContext: GLOBAL_CONTEXT_FUNCTIONS,
@@ -193,7 +198,10 @@ export const KYVERNO_PORTS: Readonly<Record<KyvernoPort, readonly FunctionDeclar
   time: [portFn('time', 'time.now', overload('time_now', [], 'timestamp'))],
 }
 
-/** The variables whose methods the libraries are; their values are `KYVERNO_CONTEXT_VALUES`. */
+/**
+ * The receiver variables, such as `http` in `http.Get(…)`. `KYVERNO_CONTEXT_VALUES` has their
+ * values.
+ */
 export const KYVERNO_CONTEXTS: Readonly<Record<string, TypeName>> = {
   resource: KYVERNO.resource,
   globalContext: KYVERNO.globalContext,
@@ -202,7 +210,7 @@ export const KYVERNO_CONTEXTS: Readonly<Record<string, TypeName>> = {
   yaml: KYVERNO.yaml,
 }
 
-/** Fields of what the libraries return. */
+/** The object types that these functions return. */
 export const KYVERNO_TYPES: ObjectTypes = {
   [KYVERNO.serviceAccount]: { Name: 'string', Namespace: 'string' },
 }

@@ -1,8 +1,8 @@
 import type { ProfileDeclarations } from '../profiles.ts'
 
 /**
- * The library without what the cel-go of a Kubernetes minor version lacks. Unlike a library that a version introduces, this goes by the
- * API server that runs, also for expressions that are being stored.
+ * Removes what the cel-go version in a Kubernetes release lacks. Unlike versioned libraries, this
+ * depends on the running API server even for new expressions (`isNew`).
  */
 export function declaredIn(minor: number, library: ProfileDeclarations): ProfileDeclarations {
   const absent = [
@@ -18,7 +18,7 @@ export function declaredIn(minor: number, library: ProfileDeclarations): Profile
         overloads: each.overloads.filter(({ id }) => !absent.includes(id)),
       }))
       .filter(({ overloads }) => overloads.length > 0),
-    // With one variable, every API server knows it as `exists_one` alone.
+    // API servers know the one-variable form only as `exists_one`.
     macros: library.macros.filter(({ name, args }) => name !== 'existsOne' || args !== 2),
     validations: minor < 37 ? [...library.validations, 'plain-fields'] : library.validations,
   }

@@ -163,7 +163,10 @@ const STRINGS: readonly FunctionDeclaration[] = [
   ),
 ]
 
-/** A part of a timestamp, in UTC or in the zone that is named; ids differ only in how cel-go spelled the second one. */
+/**
+ * A timestamp accessor, with and without a time zone. `zoned` overrides the second overload's id
+ * where cel-go spells it irregularly.
+ */
 function timePart(name: string, part: string, zoned = `${part}_with_tz`): FunctionDeclaration {
   return fn(
     name,

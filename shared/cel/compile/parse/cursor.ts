@@ -3,7 +3,7 @@ import type { Issue } from '../../types.ts'
 import { issueAt, MAX_REPORTED_ISSUES } from '../issues.ts'
 import { type Token, type TokenKind, tokenize } from './lexer.ts'
 
-/** Ends the part of an expression that cannot be read; an enclosing list, map or call goes on after it. */
+/** A syntax error that the enclosing list, map or call recovers from. */
 export class Unreadable extends Error {}
 
 /** Ends the whole parse. */
@@ -12,7 +12,7 @@ export class Abort extends Error {}
 /** The rules whose nesting is bounded, as cel-go counts them: one level for each rule entered and not yet left. */
 type Rule = 'expr' | 'relation' | 'calc' | 'member'
 
-/** The place in the tokens of one expression, the faults found so far, and the depth reached. */
+/** The parser's state: token position, issues so far and recursion depths. */
 export class Cursor {
   readonly issues: Issue[] = []
   readonly #source: string
@@ -46,12 +46,12 @@ export class Cursor {
     return token
   }
 
-  /** The next token when it is of this kind, and then the one after it is next. */
+  /** Consumes and returns the next token if it is of this kind. */
   skip(kind: TokenKind): Token | undefined {
     return this.peek.kind === kind ? this.take() : undefined
   }
 
-  /** The next token; throws Unreadable when it is not of this kind. */
+  /** Consumes the next token; throws Unreadable if it is not of this kind. */
   expect(kind: TokenKind): Token {
     return this.skip(kind) ?? this.unexpected(`'${kind}'`)
   }
@@ -95,8 +95,8 @@ export class Cursor {
   }
 
   /**
-   * What `read` gives. When it throws Unreadable, the tokens up to the comma or bracket that ends the item are skipped and
-   * it is undefined; when there is no such token, the error goes on.
+   * Runs `read` with error recovery: on Unreadable, skips to the comma or bracket that ends the
+   * item and returns undefined. Rethrows if there is no such token.
    */
   recovering<T>(read: () => T): T | undefined {
     const depths = { ...this.#depths }
@@ -129,5 +129,5 @@ export class Cursor {
   }
 }
 
-/** Source text quoted in a message, characters. */
+/** The most source characters quoted in a message. */
 const QUOTED_CHARS = 80

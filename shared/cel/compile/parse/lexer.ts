@@ -1,4 +1,4 @@
-/** A token's kind: punctuation and keywords are themselves, the others are classes. `bad` cannot start any token. */
+/** Punctuation and keywords are their own kind. `bad` marks input that is not a valid token. */
 export type TokenKind =
   | 'end'
   | 'bad'
@@ -177,7 +177,10 @@ function punctuation(source: string, start: number): Token {
   return { kind: 'bad', start, end: start + (wide ? 2 : 1) }
 }
 
-/** End of the string whose opening quote is at `open`; `~end of what was read` when it does not close. */
+/**
+ * The end of the string literal that opens at `open`; if it is malformed, `~offset` of where
+ * scanning stopped.
+ */
 function stringEnd(source: string, open: number, raw: boolean): number {
   const quote = source.charAt(open)
   if (source.charAt(open + 1) === quote && source.charAt(open + 2) === quote) {

@@ -1,7 +1,7 @@
 import { concat, toBase64, utf8 } from '../../../bytes.ts'
 import type { ConstNode } from '../../ast.ts'
 
-/** What a literal token means, or the reason it means nothing. */
+/** The value of a literal token, or an error message. */
 export type Literal = { value: ConstNode['value'] } | { error: string }
 
 const INT_MAX = 2n ** 63n - 1n
@@ -30,7 +30,7 @@ export function doubleLiteral(text: string, negative: boolean): Literal {
   return { value: { double: Object.is(value, -0) ? '-0' : String(value) } }
 }
 
-/** The string of a quoted token, raw or not, one line or three quotes. */
+/** The value of a string literal, which may be raw or triple-quoted. */
 export function stringLiteral(token: string): Literal {
   const { body, raw } = unquote(token)
   const text = raw ? body : unescapeText(body)
@@ -113,7 +113,7 @@ function escapedByte([, hex, , , octal, char]: RegExpMatchArray): number | undef
 
 const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g
 
-/** The text as Go decodes it: half of a surrogate pair is U+FFFD. */
+/** Replaces lone surrogates with U+FFFD, as Go does. */
 function wellFormed(text: string): string {
   return text.replace(LONE_SURROGATE, '\ufffd')
 }

@@ -2,13 +2,13 @@ import { CEL_MAX_NODES } from '../../../limits.ts'
 import type { Node } from '../../ast.ts'
 import { type Builder, countNodes } from '../../tree.ts'
 
-/** The accumulator of every fold; no expression can spell it. */
+/** The accumulator variable. It is not a valid identifier, so user code cannot refer to it. */
 export const ACCUMULATOR = '@result'
 
 /** Names the loop variable of a fold that is run for its accumulator alone, as `cel.bind` is. */
 export const UNUSED = '#unused'
 
-/** Thrown by an expander when the call is the macro but its arguments are not what it takes. */
+/** Thrown by an expander when a call matches the macro but has invalid arguments. */
 export class MacroFault extends Error {
   readonly node: Node
   constructor(node: Node, message: string) {
@@ -202,7 +202,7 @@ function optionalMap(build: Builder, args: Node[], target: Node, name: string): 
   )
 }
 
-/** `name` stands for `value` in `result`; `value` is evaluated when first used. */
+/** Binds `name` to `value` in `result`; `value` is evaluated on first use. */
 function bound(build: Builder, name: string, value: Node, result: Node): Node {
   return build.fold({
     range: build.list(),
@@ -224,7 +224,7 @@ function bind(build: Builder, args: Node[], target: Node): Node | undefined {
   return bound(build, variable.name, nth(args, 1), nth(args, 2))
 }
 
-/** Names the list while `sortBy` makes its keys. */
+/** The variable that holds the input list while `sortBy` computes its keys. */
 export const SORT_INPUT = '@__sortBy_input__'
 const SORTABLE: ReadonlySet<Node['k']> = new Set(['list', 'select', 'ident', 'fold', 'call'])
 

@@ -1,4 +1,4 @@
-/** How tightly an expression binds, loosest first. */
+/** Precedence levels, lowest first. */
 export const LEVEL = {
   conditional: 0,
   or: 1,
@@ -10,7 +10,7 @@ export const LEVEL = {
   operand: 7,
 } as const
 
-/** Operators that stand between their operands, apart from `&&` and `||`: spelling, cel-go's name, how tightly they bind. */
+/** The infix operators except `&&` and `||`: token, cel-go's function name and precedence. */
 export const INFIX = [
   { text: '<', fn: '_<_', level: LEVEL.relation },
   { text: '<=', fn: '_<=_', level: LEVEL.relation },

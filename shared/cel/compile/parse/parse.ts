@@ -51,7 +51,7 @@ function sizeIssue(source: string): Issue | undefined {
   return issueAt('parse', source, end, message)
 }
 
-/** Words that name nothing: they are fields of messages only. */
+/** Reserved words: not allowed as identifiers, but allowed as field names. */
 const RESERVED: ReadonlySet<string> = new Set(
   'as break const continue else for function if import let loop package namespace return var void while'.split(
     ' ',
@@ -69,9 +69,9 @@ class Parser {
   readonly places = new Places()
   readonly #at: Cursor
   readonly #macros: MacroTable
-  /** Stand where something could not be read; the issue that says so keeps the tree from being used. */
+  /** Nodes that replace unparsable input. Each comes with an issue, so the tree is never used. */
   readonly #placeholders = new Set<Node>()
-  /** Levels of operators, selections and calls in the subtree read last. */
+  /** The nesting depth of operators, selections and calls in the subtree parsed last. */
   #height = 0
 
   constructor(cursor: Cursor, macros: MacroTable) {
@@ -79,7 +79,7 @@ class Parser {
     this.#macros = macros
   }
 
-  /** The whole expression; undefined when none could be made. */
+  /** The grammar's start rule; undefined after an unrecoverable error. */
   start(): Node | undefined {
     try {
       const ast = this.#expr()
@@ -184,7 +184,7 @@ class Parser {
     return node
   }
 
-  /** Operators that bind as `level` does or more tightly: sums and products, or products, or a single operand. */
+  /** Arithmetic by precedence climbing: parses operators of precedence `level` or higher. */
   #calc(level: number): Node {
     this.#at.deeper('calc')
     const start = this.#at.peek.start
@@ -376,14 +376,13 @@ class Parser {
     return this.#literal(read(text, negative), start)
   }
 
-  /** Stands where something could not be read; the issue that says so keeps the tree from being used. */
   #placeholder(start: number): Node {
     const node: Node = this.#literal({ value: { null: true } }, start)
     this.#placeholders.add(node)
     return node
   }
 
-  /** A constant that ends where the token before the next one ends. */
+  /** A constant node from `start` to the end of the last consumed token. */
   #literal(literal: Literal, start: number): Node {
     const value: ConstNode['value'] = 'value' in literal ? literal.value : { null: true }
     const node: Node = { k: 'const', id: this.#id(start), pos: [start, this.#at.end], value }
@@ -407,7 +406,7 @@ class Parser {
     return { k: 'ident', id: this.#id(word.start), pos: [start, this.#at.end], name }
   }
 
-  /** True when names joined by dots and then `{` come next; the first of them is `ahead` tokens away. */
+  /** True when a message literal (`a.b.C{`) starts `ahead` tokens from here. */
   #isMessage(ahead: number): boolean {
     let at = ahead + 1
     while (this.#at.kindAt(at) === '.' && this.#at.kindAt(at + 1) === 'ident') at += 2
@@ -469,8 +468,8 @@ class Parser {
   }
 
   /**
-   * Reads items up to `close`, which it takes. Brackets and braces allow `?` before an item, one comma after the last,
-   * and in lists and maps a comma alone. What cannot be read is skipped to the next comma or to `close`.
+   * Parses comma-separated items and consumes `close`. A `literal` allows `?` before an item, a
+   * trailing comma and a lone comma. An unparsable item is skipped up to the next comma or `close`.
    */
   #items(
     close: ')' | ']' | '}',
@@ -496,7 +495,9 @@ class Parser {
     return true
   }
 
-  /** An expression in brackets; after a fault in it, a placeholder up to the bracket. */
+  /**
+   * An expression in brackets. After a syntax error, skips to the bracket and yields a placeholder.
+   */
   #enclosed(): Node {
     return this.#at.recovering(() => this.#expr()) ?? this.#placeholder(this.#at.peek.start)
   }

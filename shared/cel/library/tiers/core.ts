@@ -4,7 +4,7 @@ import { sets } from '../sets.ts'
 import { strings } from '../strings.ts'
 import { standardLibrary } from './standard.ts'
 
-/** What most policies get by with that call more than `plainLibrary` has; functions load `kyverno-library.ts` only for those that need it. */
+/** The second tier: enough for most policies that need more than `plainLibrary`. */
 export const coreLibrary: Library = {
   ...standardLibrary,
   ...strings,

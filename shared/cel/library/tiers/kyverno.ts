@@ -28,7 +28,10 @@ export const kubernetesLibrary: Library = {
   ...jsonPatches,
 }
 
-/** Everything a Kyverno image policy may call, besides its host functions. */
+/**
+ * The largest tier: every function of the `kyverno` profile. Kyverno's own functions
+ * (../kyverno.ts, ../kyverno-host.ts) are added separately.
+ */
 export const kyvernoLibrary: Library = {
   ...kubernetesLibrary,
   ...regexExtension,

@@ -3,7 +3,10 @@ import { mapInsert } from '../maps.ts'
 import { optionals } from '../optionals.ts'
 import { members, plainConversions } from '../std.ts'
 
-/** What many policies get by with. */
+/**
+ * The smallest tier, which is always loaded and enough for many policies. A tier is a set of
+ * implementations that are loaded together; a policy loads the smallest one that covers its calls.
+ */
 export const plainLibrary: Library = {
   ...plainConversions,
   ...members,

@@ -10,7 +10,7 @@ import { sets } from '../sets.ts'
 import { strings } from '../strings.ts'
 import { standardLibrary } from './standard.ts'
 
-/** cel-go's own libraries, for its specification. */
+/** The functions of the `spec` profile: cel-go with its extensions. */
 export const specLibrary: Library = {
   ...standardLibrary,
   ...strings,

@@ -2,5 +2,5 @@ import type { Library } from '../../run/implementation.ts'
 import { conversions } from '../conversions.ts'
 import { plainLibrary } from './plain.ts'
 
-/** What every environment has. */
+/** The functions common to all profiles. */
 export const standardLibrary: Library = { ...plainLibrary, ...conversions }

@@ -12,7 +12,7 @@ const product =
 
 const resultSize: CallCost = (_args, result) => sizeOf(result) + LIST_RESULT
 
-/** A negative depth is an error at run time, and paid like the depth that is none. */
+/** A negative depth is an error at run time, and is charged like the default depth of 1. */
 const flatten: CallCost = (args) => {
   const depth = args.length < 2 ? 1 : args[1]
   if (depth === undefined || depth instanceof CelError || !isInt(depth)) {
@@ -22,7 +22,7 @@ const flatten: CallCost = (args) => {
   return (levels < 0 ? 1 : levels) * size(args, 0) + LIST_RESULT
 }
 
-/** Running a pattern over a text: neither counts as empty. */
+/** The cost of a regex match. Both sizes get 1 added, so the product is never zero. */
 const matching = (args: readonly CelResult[]) =>
   Math.ceil((size(args, 0) + 1) * TRAVERSAL * ((size(args, 1) + 1) * REGEX))
 
@@ -30,7 +30,7 @@ const extract: CallCost = (args) => matching(args) + 2
 const extractAll: CallCost = (args, result) => matching(args) + LIST_RESULT + sizeOf(result)
 const replace: CallCost = (args, result) => matching(args) + sizeOf(result)
 
-/** Comparing every element with every other; texts and bytes cost a tenth more. */
+/** Quadratic cost: 2 for each pair of elements, or 2.1 for strings and bytes. */
 const pairwise =
   (index: 0 | 1): CallCost =>
   (args) => {
@@ -41,7 +41,7 @@ const pairwise =
     return Math.floor(elements.length * elements.length * factor) + LIST_RESULT
   }
 
-/** The list argument; cel-go's tracker ends the whole run when it is none (an error). */
+/** The list argument. If it is an error instead, cel-go's cost tracker aborts the evaluation. */
 function listOf(list: CelResult | undefined): readonly CelResult[] {
   const elements = list === undefined ? undefined : elementsOf(list)
   if (elements !== undefined) return elements

@@ -32,7 +32,9 @@ const FLAT =
   'format.named sign asInteger isInteger asApproximateFloat isGreaterThan isLessThan compareTo add sub major minor patch ' +
   'getScheme getHostname getHost getPort getEscapedPath getQuery'
 
-/** Cost of looking at every part of a value: its text in tenths of bytes, its elements one by one. */
+/**
+ * The cost of a deep traversal: a tenth per byte of strings and bytes, and 1 for any other scalar.
+ */
 export function traversalCost(value: CelResult | undefined): number {
   if (typeof value === 'string') return Math.floor(utf8Length(value) * TRAVERSAL)
   if (value instanceof Uint8Array) return Math.floor(value.length * TRAVERSAL)
@@ -41,7 +43,7 @@ export function traversalCost(value: CelResult | undefined): number {
     for (const element of value) sum += traversalCost(element)
     return sum
   }
-  // An error is no map; isMap says so.
+  // The cast is safe: `isMap` is false for an error.
   if (value === undefined || !isMap(value as CelValue)) return 1
   let sum = 0
   for (const [key, entry] of mapEntries(value as { [key: string]: CelValue })) {
@@ -66,7 +68,7 @@ const validate: CallCost = (args) => {
   return scaled(1 + size(args, 1), TRAVERSAL) * scaled(Number(pattern), REGEX)
 }
 
-/** What a network as text costs beside the network itself. */
+/** The extra cost of parsing an address or CIDR argument that is passed as a string. */
 const textCost = (args: readonly CelResult[]) => scaled(size(args, 1), TRAVERSAL)
 
 const containsIp: CallCost = (args) => {
@@ -79,7 +81,7 @@ const containsCidr: CallCost = (args) => {
   return scaled(network + network, TRAVERSAL) + scaled(network, TRAVERSAL) + 1
 }
 
-/** Overloads the API server's estimator tells apart from the others of their function. */
+/** Overloads that the API server's estimator prices differently from the rest of their function. */
 const BY_OVERLOAD = new Map<string, CallCost>([
   ['cidr_ip', one],
   ['cidr_contains_ip_string', (args, result) => containsIp(args, result) + textCost(args)],
@@ -121,7 +123,10 @@ function equalityCost(a: CelResult, b: CelResult): number {
   return hasFlatEquality(a) ? 1 : comparisonCost(a, b)
 }
 
-/** What the API server charges: for a call the extensions' own trackers, then its estimator by function name, then cel-go's table. */
+/**
+ * The API server's cost model. A call is priced by the first of these that knows it: the
+ * extensions' trackers, the API server's estimator, cel-go's defaults.
+ */
 export const kubernetesCosts: Costs = {
   call(fn, overload) {
     const tracked = extensionCost(overload)

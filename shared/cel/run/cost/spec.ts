@@ -13,14 +13,14 @@ import {
 /** What making a list adds to the cost of a call. */
 const LIST = 10
 
-/** One for the call, and what `work` says. */
+/** 1 for the call, plus `work`. */
 function calling(work: (args: readonly CelResult[], result: CelResult) => number): CallCost {
   return (args, result) => 1 + work(args, result)
 }
 
 const reading = (args: readonly CelResult[]) => scaled(size(args, 0), TRAVERSAL)
 
-/** Looking for one text in another; an empty one counts as one character where `least` says so. */
+/** The cost of a substring search, with the substring's size raised to `least`. */
 const searching = (least: 0 | 1) => (args: readonly CelResult[]) =>
   scaled(size(args, 0) * Math.max(least, size(args, 1)), TRAVERSAL)
 
@@ -54,7 +54,10 @@ const STRINGS: Readonly<Record<string, CallCost>> = {
   list_join_string: join,
 }
 
-/** What cel-go's own environment charges: for a call its extensions' trackers, then its table. Opaque values have no size for `==` and `!=`. */
+/**
+ * The cost model of plain cel-go: the extensions' trackers, then its defaults. Opaque values have
+ * size 1 in `==` and `!=`.
+ */
 export const specCosts: Costs = {
   call(_, overload) {
     if (overload !== undefined && Object.hasOwn(STRINGS, overload)) {

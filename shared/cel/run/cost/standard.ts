@@ -3,7 +3,7 @@ import { type CelResult, runeCount, sizeOf } from '../../values.ts'
 /** What a call costs, given its arguments (receiver first, errors included) and its result. */
 export type CallCost = (args: readonly CelResult[], result: CelResult) => number
 
-/** What a profile charges. */
+/** A runtime cost model. */
 export interface Costs {
   /** For a call, by the name of the function and the overload it was resolved to. */
   call(fn: string, overload: string | undefined): CallCost
@@ -11,7 +11,7 @@ export interface Costs {
   equality(fn: string): (a: CelResult, b: CelResult) => number
 }
 
-/** Cost of a code point or byte that is looked at. */
+/** The cost of traversing one code point or byte. */
 export const TRAVERSAL = 0.1
 /** Cost of a character of a regular expression. */
 export const REGEX = 0.25
@@ -62,7 +62,9 @@ export const regexMatch: CallCost = (args) =>
 const containment: CallCost = (args) =>
   scaled(size(args, 0), TRAVERSAL) * scaled(size(args, 1), TRAVERSAL)
 
-/** What a call costs when nothing else is known. */
+/**
+ * The default cost of a call. Steps compare against this function by identity for their fast path.
+ */
 export const one: CallCost = () => 1
 
 /** cel-go's own cost by overload id; whatever is not here costs 1. */
@@ -96,7 +98,7 @@ export function defaultCost(overload: string | undefined): CallCost {
   return (overload !== undefined && Object.hasOwn(DEFAULT, overload) && DEFAULT[overload]) || one
 }
 
-/** What cel-go charges where no library has a word in it. */
+/** cel-go's default cost model, without any library's overrides. */
 export const plainCosts: Costs = {
   call: (_, overload) => defaultCost(overload),
   equality: () => comparisonCost,

@@ -7,7 +7,7 @@ import { PlanFault } from './node.ts'
 
 const FUNCTIONS = new WeakMap<Library, ReadonlyMap<string, readonly Implementation[]>>()
 
-/** The implementations of a library by function name, worked out once for each library. */
+/** A library's implementations indexed by function name, cached for each library. */
 function functionsOf(library: Library): ReadonlyMap<string, readonly Implementation[]> {
   const known = FUNCTIONS.get(library)
   if (known !== undefined) return known
@@ -26,7 +26,10 @@ export function resolvedOverload(node: CallNode): string | undefined {
   return node.overloads?.length === 1 ? node.overloads[0] : undefined
 }
 
-/** What may run for a call: the resolved overload, or every one of the function with as many parameters. */
+/**
+ * The implementations a call may dispatch to: the resolved overload, or all of the same name and
+ * arity.
+ */
 export function candidatesOf(
   node: CallNode,
   arity: number,
@@ -42,8 +45,8 @@ export function candidatesOf(
 }
 
 /**
- * The step of a library call, bound in the way cel-go binds the function. A checked call that nothing implements has no
- * program; an unchecked one fails when it runs.
+ * The step of a library call, bound the way cel-go binds the function. A call without an
+ * implementation throws a PlanFault if it was checked, and fails at run time if it was not.
  */
 export function callStep(
   node: CallNode,

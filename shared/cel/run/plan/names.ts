@@ -12,7 +12,10 @@ const TYPE_NAMES = new Map<string, TypeValue>(
     .map((name) => [name, new TypeValue(name)]),
 )
 
-/** A name the checker has resolved: a variable, or a type as a constant. A leading dot says that it is no local one. */
+/**
+ * Plans a name the checker has resolved: a variable, or a type as a constant. A leading dot only
+ * marks it as not local.
+ */
 export function checkedName(spelled: string): PlanNode {
   const name = spelled.startsWith('.') ? spelled.slice(1) : spelled
   const type = TYPE_NAMES.get(name)
@@ -20,7 +23,10 @@ export function checkedName(spelled: string): PlanNode {
   return { kind: 'attribute', attribute: { root: { kind: 'name', name }, qualifiers: [] } }
 }
 
-/** A name of an unchecked tree: a variable or type, within the container or without it, that selections may lengthen. */
+/**
+ * Plans a name of an unchecked tree. It is resolved at run time, inside the container and then
+ * outside, and following selections may turn out to be part of it.
+ */
 export function uncheckedName(container: string, spelled: string): PlanNode {
   const absolute = spelled.startsWith('.')
   const parts = absolute || container === '' ? [] : container.split('.')

@@ -2,7 +2,7 @@ import { type CelResult, Optional } from '../../values.ts'
 import { type Attribute, resolver, type Step } from '../attribute.ts'
 import { Frame } from '../frame.ts'
 
-/** Why no program can be made; thrown while a tree is planned, and caught by `plan`. */
+/** Thrown when a tree cannot be planned; `planWith` turns it into a failed result. */
 export class PlanFault {
   readonly message: string
   constructor(message: string) {
@@ -10,13 +10,17 @@ export class PlanFault {
   }
 }
 
-/** A planned node: cel-go's distinction between constants, attributes (which selections extend) and the rest. `own` makes a conditional cost what other attributes do. */
+/**
+ * The result of planning one node. As in cel-go, constants and attributes are kept apart from
+ * finished steps, so that the parent can still fold or qualify them. `test` marks `has()`, and
+ * `own` charges a conditional like any other attribute.
+ */
 export type PlanNode =
   | { kind: 'const'; value: CelResult }
   | { kind: 'attribute'; attribute: Attribute; test?: true; own?: 1 }
   | { kind: 'step'; step: Step }
 
-/** The step that evaluates a planned node as a whole and pays for it; a presence test costs `presenceCost` itself. */
+/** Finishes a planned node as a step. `presenceCost` is the cost of `has()` itself. */
 export function stepOf(planned: PlanNode, presenceCost: 0 | 1): Step {
   if (planned.kind === 'step') return planned.step
   if (planned.kind === 'const') {
@@ -32,7 +36,7 @@ export function stepOf(planned: PlanNode, presenceCost: 0 | 1): Step {
   }
 }
 
-/** What a step without variables gives. */
+/** Evaluates a step that reads no variables, for constant folding. */
 export function constantOf(step: Step): CelResult {
   return step(new Frame({}, 0, { limit: Number.POSITIVE_INFINITY }))
 }

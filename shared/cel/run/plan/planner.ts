@@ -1,3 +1,15 @@
+/**
+ * Planning, as in cel-go, turns a checked tree into a `Program`: nested closures that evaluate the
+ * expression and charge its cost. It happens once per expression, so overload lookup, constant
+ * folding and the compilation of constant patterns are not repeated on every evaluation.
+ *
+ * - The `Planner` (this file) walks the tree. `planWith` runs it with a given cost model, and
+ *   `plan` (profile.ts) picks that model from the profile.
+ * - A planned node (`PlanNode`, node.ts) is its result for one node of the tree: a constant, an
+ *   attribute or a step. names.ts plans identifiers, call.ts plans library calls.
+ * - A `Step` is one of the closures. The files in the parent folder implement them.
+ */
+
 import type {
   CallNode,
   FoldNode,
@@ -43,11 +55,13 @@ import { callStep, candidatesOf, resolvedOverload } from './call.ts'
 import { checkedName, uncheckedName } from './names.ts'
 import { constantOf, PlanFault, type PlanNode, stepOf } from './node.ts'
 
-/** What a program is planned with. */
 export interface PlanOptions {
   /** Decides whether constants are folded, and what a presence test costs. */
   profile: Profile
-  /** Everything the expression may call beyond the operators: `kubernetesLibrary`, `kyvernoLibrary`, `specLibrary`, with host functions added. */
+  /**
+   * Every function the expression may call beyond the operators: a tier from library/tiers/, plus
+   * any host functions.
+   */
   implementations: Library
   /** The container of a tree that was parsed but not checked: its names are looked up when the program runs. */
   container?: string
@@ -58,8 +72,8 @@ export interface PlanOptions {
 export type PlanResult = { ok: true; program: Program } | { ok: false; message: string }
 
 /**
- * A program for a checked expression: one closure per node, cost added in place. Constants are folded as cel-go's optimiser
- * folds them, so what it would refuse when the program is made (`int('x')`, a bad pattern) is refused here.
+ * Plans an expression with the given cost model. Constants are folded as by cel-go's optimiser, so
+ * what that rejects (`int('x')`, an invalid pattern) is rejected here too.
  */
 export function planWith(
   checked: CheckedExpression,
@@ -72,7 +86,7 @@ export function planWith(
     return { ok: true, program: new Program(checked, step, planner.slots) }
   } catch (thrown) {
     if (thrown instanceof PlanFault) return { ok: false, message: thrown.message }
-    // The checker bounds the depth of what it lets through; a tree from elsewhere may have any.
+    // The compiler bounds the depth of its trees, but one from elsewhere can overflow the stack.
     if (thrown instanceof RangeError) return { ok: false, message: 'the tree is too deep' }
     throw thrown
   }
@@ -143,7 +157,7 @@ export class Planner {
     return test ? { kind: 'attribute', attribute, test: true } : { kind: 'attribute', attribute }
   }
 
-  /** The node as something selections can be added to. */
+  /** The node as an attribute, so that qualifiers can be appended. */
   #attribute(planned: PlanNode): Attribute {
     if (planned.kind === 'attribute' && planned.test === undefined) return planned.attribute
     const step = stepOf(planned, this.presenceCost)
@@ -185,7 +199,7 @@ export class Planner {
     return this.#folded(parts, mapStep(entries))
   }
 
-  /** A literal of nothing but constants is a constant where the optimiser runs. */
+  /** Folds a list or map literal of constants, in the profiles that optimise. */
   #folded(parts: readonly PlanNode[], step: Step): PlanNode {
     if (!this.#optimize || !parts.every((part) => part.kind === 'const')) {
       return { kind: 'step', step }
@@ -283,7 +297,10 @@ export class Planner {
     return { kind: 'attribute', attribute }
   }
 
-  /** A branch of a conditional, or an index: an attribute is used as it is, so its own step is free there. */
+  /**
+   * A branch of a conditional, or an index. An attribute is used directly, so only its qualifiers
+   * are charged.
+   */
   #branch(planned: PlanNode): Attribute {
     if (planned.kind === 'attribute') return planned.attribute
     return { root: { kind: 'relative', step: stepOf(planned, this.presenceCost) }, qualifiers: [] }
@@ -370,7 +387,7 @@ export class Planner {
   }
 }
 
-/** A conversion of a constant is a constant; when it fails there is no program. */
+/** Folds the conversion of a constant; throws a PlanFault if it fails. */
 function converted(step: Step): PlanNode {
   const value = constantOf(step)
   if (value instanceof CelError) throw new PlanFault(value.message)
@@ -389,7 +406,7 @@ function localRead(slot: number): Step {
   return (frame) => frame.locals[slot] ?? null
 }
 
-/** `a.or(b)` and `a.orValue(b)`, which the planner has steps of its own for. */
+/** Plans `a.or(b)` and `a.orValue(b)`; undefined for any other function. */
 function optionalCall(fn: string, left: Step, right: Step): PlanNode | undefined {
   if (!isAlternative(fn)) return undefined
   return { kind: 'step', step: alternativeStep(fn, left, right) }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { run, show } from '#test/shared/cel/run.ts'
 
-/** The API server's named string formats, with its own words for what is wrong. */
+/** The API server's named string formats, with its error messages. */
 
 describe('named formats: a text that has the format gives none', () => {
   test.each([

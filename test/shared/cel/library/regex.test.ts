@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { run, show } from '#test/shared/cel/run.ts'
 
-/** RE2 in all of them: no look-around, no backtracking. */
+/** All regex functions use RE2: no look-around, no backtracking. */
 
 describe('regular expressions: of the API server', () => {
   test.each([

@@ -9,8 +9,8 @@ import { Searcher } from '#shared/cel/regex/search.ts'
 import type { Regex } from '#shared/cel/types.ts'
 
 /**
- * RE2 by other people. Stricter than Go about names: no two groups may share one, those of properties must be as Unicode writes them; and one
- * in `[: :]` ends where Go's does not yet.
+ * The reference, re2js. It is stricter than Go about names: group names must be unique, property
+ * names need Unicode's spelling, and a name in `[: :]` can end earlier than in Go.
  */
 function reference(pattern: string): Regex {
   const compiled = RE2JS.compile(pattern)
@@ -19,7 +19,7 @@ function reference(pattern: string): Regex {
     const matcher = compiled.matcher(text)
     let end = -1
     while (matcher.find()) {
-      // Go counts no empty match right behind another one.
+      // Go skips an empty match directly after another match.
       const isEmpty = matcher.start() === matcher.end()
       if (isEmpty && matcher.start() === end) continue
       end = matcher.end()
@@ -46,7 +46,7 @@ function attempt<T>(run: () => T): Outcome<T> {
   try {
     return { value: run() }
   } catch (thrown) {
-    // Go quotes the piece at fault even when there is none.
+    // Go quotes the offending part even when it is empty.
     return { message: (thrown as Error).message.replace(/: ``$/, '') }
   }
 }
@@ -97,7 +97,7 @@ const { pattern } = fc.letrec<{ pattern: string; sequence: string; atom: string 
   ),
 }))
 
-/** Patterns with one piece lost or put in: most are refused. */
+/** Patterns with one piece deleted or inserted; most are invalid. */
 const broken = fc
   .tuple(
     pattern,

@@ -10,7 +10,7 @@ function program(pattern: string): RegexProgram {
   return compileProgram(node, groups)
 }
 
-/** Patterns on which a search that only tries one way after the other takes for ever. */
+/** Patterns that cause catastrophic backtracking in a naive matcher. */
 const CATASTROPHES: readonly [pattern: string, text: (size: number) => string][] = [
   ['(a*)*b', (size) => 'a'.repeat(size)],
   ['(x+x+)+y', (size) => 'x'.repeat(size)],
@@ -27,7 +27,7 @@ describe('steps grow with the text as the text does, and are never more than ins
   test.each(CATASTROPHES)('%s', (pattern, textOf) => {
     const compiled = program(pattern)
     const size = compiled.ops.length
-    // A step that finds what has been looked at already follows from one that has not.
+    // Every repeated visit to an instruction directly follows a first visit to another.
     const most = (text: string) => 3 * size * (text.length + 1)
     for (const text of [textOf(240), textOf(4800)]) {
       const automaton = new Automaton(compiled)

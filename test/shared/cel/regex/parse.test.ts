@@ -22,7 +22,7 @@ const ARGUMENT = 'missing argument to repetition operator'
 const NESTED = 'invalid nested repetition operator'
 const COUNT = 'invalid repeat count'
 
-/** All of them were asked of Go 1.26. */
+/** The expectations were recorded from Go 1.26. */
 describe('a pattern is refused in the words of Go', () => {
   test.each([
     ['(', PAREN, '('],

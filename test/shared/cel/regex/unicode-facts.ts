@@ -1,7 +1,7 @@
-/** A set of runes: its name, how many they are, and a checksum over first and last of each run. */
+/** A set of runes: its name, its size and a checksum of its range bounds. */
 type Fact = readonly [name: string, runes: number, checksum: number]
 
-/** What Go's package unicode has, version 15.0.0. */
+/** Recorded from Go's unicode package, Unicode 15.0.0. */
 export const CATEGORIES: readonly Fact[] = [
   ['C', 965096, 1287644736],
   ['Cc', 65, 33887],
@@ -209,7 +209,7 @@ export const SCRIPTS: readonly Fact[] = [
   ['Zanabazar_Square', 72, 2310215],
 ]
 
-/** The same sets with all that differs from one of their runes in case only. */
+/** The sets after case folding. */
 export const FOLDED: readonly Fact[] = [
   ['Common', 8303, 1901258368],
   ['Cyrillic', 506, 1273773008],
@@ -224,5 +224,5 @@ export const FOLDED: readonly Fact[] = [
   ['Mn', 1988, 930830663],
 ]
 
-/** Runes that have others of another case, in order of the first of each letter. */
+/** The case-folding orbits, ordered by their first rune. */
 export const CASED: Fact = ['cased', 2878, 621267980]

@@ -16,7 +16,7 @@ function sum(ranges: Ranges): [runes: number, checksum: number] {
   return [runes, checksum]
 }
 
-/** Whatever Unicode this runtime has, it is the one of Go that counts. */
+/** Results must match Go's Unicode version, whichever one the runtime has. */
 describe('the runes of Unicode 15.0', () => {
   test.each(CATEGORIES)('\\p{%s} has %i of them', (name, ...fact) => {
     expect(sum(property(name)!)).toEqual(fact)

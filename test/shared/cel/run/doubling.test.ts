@@ -7,7 +7,7 @@ import { plan } from '#shared/cel/run/plan/profile.ts'
 import { toJson } from '#shared/cel/run/to-json.ts'
 import { CelError } from '#shared/cel/values.ts'
 
-/** Values that hold the value before them twice, level by level: cheap to make, and 2^levels parts for whoever walks through. */
+/** Values that hold the previous level twice: cheap to build, but 2^levels nodes to traverse. */
 const LEVELS = 60
 
 const environment = createEnvironment({ profile: 'spec', variables: {} })
