@@ -3,19 +3,19 @@ import { AdmissionError, type ErrorCode } from '../errors.ts'
 import { MAX_CONTEXT_CONCURRENCY } from '../limits.ts'
 import type { CallContext } from '../registry/fetch.ts'
 
-/** What one review may ask of one side: its cluster, or the hosts of its policies' requests. */
+/** Per-review limits on one kind of outbound call: to the API server, or by policies over HTTP. */
 export interface Bounds {
-  /** Requests, the tries of one call counted each. */
+  /** Maximum number of requests, retries included. */
   calls: number
-  /** Of all bodies together. */
+  /** Maximum total size of response bodies. */
   bytes: number
-  /** Of what is thrown past them: the review has had its share, however often it is tried. */
+  /** The code thrown past a limit. Not a transient one: a retry would exceed the limit again. */
   code: ErrorCode
-  /** For that message: `requests to the cluster`. */
+  /** Names the calls in the error message: `requests to the cluster`. */
   what: string
 }
 
-/** The share of one review: what its calls go by, and how many there were. */
+/** Counts one review's requests and bytes, and enforces its limits through `context`. */
 export class CallBudget {
   readonly context: CallContext
   calls = 0

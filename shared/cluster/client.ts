@@ -25,21 +25,21 @@ import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './ty
 export interface ClusterOptions {
   /** `https://host[:port]`. */
   server: string
-  /** The bearer token, asked for with every call; what it throws is passed on. */
+  /** Returns the bearer token. Called for every request; its errors propagate. */
   token: () => string
-  /** Trusts the cluster's own authority. */
+  /** A fetch that trusts the cluster's CA. */
   fetch: FetchPort
   /** Epoch milliseconds. */
   now: () => number
   /** In [0, 1), for the jitter of retries; Math.random unless given. */
   random?: () => number
-  /** One call without an answer, milliseconds; `CLUSTER_CALL_TIMEOUT_MS` unless a test needs less. */
+  /** Timeout of one call. Defaults to `CLUSTER_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
 }
 
 /**
- * A connection to an API server: GET only, to this server only, redirects refused. Namespaces and the names of resources are kept
- * for a while; errors and what is not there never are.
+ * A read-only API server client: GET only, to this server only, no redirects. Namespaces and
+ * discovery results are cached; errors and NotFound are not.
  */
 export function createClusterClient(options: ClusterOptions): ClusterClient {
   const { now, random = Math.random, callTimeoutMs = CLUSTER_CALL_TIMEOUT_MS } = options
@@ -53,7 +53,7 @@ export function createClusterClient(options: ClusterOptions): ClusterClient {
     fetch: withoutRedirects(options.fetch),
     now,
     random,
-    // Paths are made here, and no redirect leads away.
+    // No address check is needed: URLs are built here, and redirects are refused.
     addresses: { check: () => undefined, baseUrl: () => server },
     callTimeoutMs,
   })
@@ -70,7 +70,7 @@ interface Api {
 interface Kept {
   now: () => number
   namespaces: Cache<JsonRecord>
-  /** By apiVersion and kind. */
+  /** Resource names by apiVersion and kind. */
   resources: Cache<string>
 }
 
@@ -131,7 +131,7 @@ class Session implements ClusterSession {
     const path = objectPath(place, name)
     const { body, absent, bytes } = await this.#read(path)
     if (body === undefined) {
-      // A resource that the server does not know is not found either, and says nothing about an object.
+      // An unknown resource type is a 404 too, but does not prove that the object is absent.
       if (absent === name) return { found: null, bytes }
       throw unknownResource(path)
     }
@@ -144,7 +144,7 @@ class Session implements ClusterSession {
     return { found: body, bytes }
   }
 
-  /** A body, or the name of what is absent where the API server said that something is. */
+  /** The response body or, for a NotFound Status, the name of the missing object. */
   async #read(
     path: string,
     query = '',
@@ -168,7 +168,7 @@ class Session implements ClusterSession {
     if (status !== 200 && status !== 404) throw refusal(path, status)
     const body = readObject(response, path)
     if (status === 200) return { body, bytes: bytes.length }
-    // Whatever else answers 404 on the way has not looked.
+    // A 404 from a proxy on the way does not prove that the object is absent.
     const isAnswer = getOwn(body, 'kind') === 'Status' && getOwn(body, 'reason') === 'NotFound'
     if (!isAnswer) throw unusable(path, 'it is 404, and not from an API server')
     const details = getOwn(body, 'details')
@@ -195,7 +195,7 @@ function readObject({ headers, body, status }: GuardedResponse, path: string): J
   throw unusable(path, 'it is no object')
 }
 
-/** The name of the resource itself, not of a subresource, whose objects are of that kind. */
+/** The resource name of a kind in an APIResourceList, ignoring subresources. */
 function resourceNamed(list: JsonRecord, kind: string): string | undefined {
   const entries = getOwn(list, 'resources')
   for (const entry of Array.isArray(entries) ? entries : []) {
@@ -206,7 +206,10 @@ function resourceNamed(list: JsonRecord, kind: string): string | undefined {
   return undefined
 }
 
-/** The token. Platforms repeat a header they do not take in their errors, so one that no header takes never gets there. */
+/**
+ * The token, if it is a valid header value. Runtimes quote an invalid header in their errors, which
+ * would leak it.
+ */
 function checked(token: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
   throw new AdmissionError(

@@ -1,6 +1,6 @@
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 
-/** What guarded calls throw, in the words of clusters and of policies' requests. */
+/** The guarded fetch throws registry codes; these tables map them to cluster and HTTP codes. */
 const CLUSTER_CODES: Partial<Record<ErrorCode, ErrorCode>> = {
   REGISTRY_UNREACHABLE: 'CLUSTER_UNAVAILABLE',
   REGISTRY_THROTTLED: 'CLUSTER_UNAVAILABLE',
@@ -14,12 +14,12 @@ const HTTP_CODES: Partial<Record<ErrorCode, ErrorCode>> = {
   REGISTRY_RESPONSE_INVALID: 'HTTP_REFUSED',
 }
 
-/** The fault of a guarded call as that of a cluster; anything else as it is. */
+/** Gives an error of the guarded fetch its `CLUSTER_*` code. Other errors pass through. */
 export function asClusterFault(thrown: unknown): unknown {
   return recoded(thrown, CLUSTER_CODES)
 }
 
-/** The fault of a guarded call as that of a policy's request; anything else as it is. */
+/** Gives an error of the guarded fetch its `HTTP_*` code. Other errors pass through. */
 export function asHttpFault(thrown: unknown): unknown {
   return recoded(thrown, HTTP_CODES)
 }
@@ -30,7 +30,7 @@ function recoded(thrown: unknown, codes: Partial<Record<ErrorCode, ErrorCode>>):
   return code === undefined ? thrown : new AdmissionError(code, thrown.message, { cause: thrown })
 }
 
-/** What a status of an API server means that is no answer. Its body is left out: it may name the token's user. */
+/** The error for an unexpected HTTP status. It omits the body, which may name the token's user. */
 export function refusal(path: string, status: number): AdmissionError {
   const reasons: Readonly<Record<number, string>> = {
     400: 'the API server does not take the request',
@@ -41,7 +41,7 @@ export function refusal(path: string, status: number): AdmissionError {
   return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: ${reason} (${status})`)
 }
 
-/** An answer that is not what an API server answers. */
+/** The error for a response that no API server would send. */
 export function unusable(path: string, why: string): AdmissionError {
   return new AdmissionError('CLUSTER_RESPONSE_INVALID', `GET ${path}: no usable answer: ${why}`)
 }

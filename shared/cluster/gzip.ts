@@ -1,14 +1,14 @@
 import { type Bytes, concat, fromBase64, fromUtf8, toBase64, utf8 } from '../bytes.ts'
 import { MAX_UNPACKED_BYTES } from '../limits.ts'
 
-/** The base64 of a text in gzip's format. */
+/** Gzips a string and encodes the result as base64. */
 export async function compress(text: string): Promise<string> {
   return toBase64(
     await through(new CompressionStream('gzip'), utf8(text), Number.POSITIVE_INFINITY),
   )
 }
 
-/** The text in the base64 of gzip's format. Throws for what is none, and for more than `MAX_UNPACKED_BYTES`. */
+/** The inverse of `compress`. Throws on invalid input and past `MAX_UNPACKED_BYTES`. */
 export async function decompress(base64: string): Promise<string> {
   const bytes = fromBase64(base64)
   if (bytes === undefined) throw new TypeError('not base64')

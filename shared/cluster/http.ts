@@ -17,26 +17,26 @@ import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
 
 export interface HttpOptions {
   fetch: FetchPort
-  /** Undefined where the platform cannot trust the authorities of a policy. */
+  /** Makes a fetch that trusts a policy's CA bundle. Undefined where the platform cannot. */
   trusting?: TrustingFetch
   /** Epoch milliseconds. */
   now: () => number
-  /** Hosts that are asked over HTTPS, each exactly `host` or `host:port`. */
+  /** Hosts allowed over HTTPS, each exactly `host` or `host:port`. */
   allow: readonly string[]
-  /** Hosts that are asked over plain HTTP. */
+  /** Hosts allowed over plain HTTP. */
   plainHttp: readonly string[]
-  /** Namespaced policies may ask, too. */
+  /** Whether namespaced policies may make requests too. */
   inNamespaces: boolean
   /** In [0, 1), for the jitter of retries; Math.random unless given. */
   random?: () => number
-  /** One call without an answer, milliseconds; `HTTP_CALL_TIMEOUT_MS` unless a test needs less. */
+  /** Timeout of one call. Defaults to `HTTP_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
 }
 
 /**
- * Makes the requests of policies: to hosts the operator names and to no others, wherever a URL that was put together from an object
- * leads. A redirect within the origin of a GET is followed, any other refused. What answers 429 or 5xx has not answered: a policy
- * must not take an outage for "nothing found".
+ * The client behind `http.Get` and `http.Post`. It reaches only the operator's allowed hosts,
+ * because a URL may be built from the object under review. Only same-origin redirects of a GET are
+ * followed. 429 and 5xx are errors: a policy must not mistake an outage for "nothing found".
  */
 export function createHttpClient(options: HttpOptions): HttpClient {
   const origins = new Set([
@@ -72,7 +72,7 @@ async function send(
         if (next.origin !== url.origin) refuse(`${url.host} redirects to another host`)
       },
     },
-    // Nobody knows what a second POST does.
+    // A POST may not be idempotent, so it is never retried.
     ...(call.method === 'POST' ? { tries: 1 } : {}),
     callTimeoutMs: options.callTimeoutMs ?? HTTP_CALL_TIMEOUT_MS,
   })
@@ -105,7 +105,7 @@ function contentOf(call: HttpCall): Pick<GuardedRequest, 'headers' | 'post' | 'm
   return { post: { headers: { 'content-type': 'application/json', ...headers }, body }, maxBytes }
 }
 
-/** Headers that say how a message is sent, which is not for policies to say. */
+/** Transport-level headers, which policies may not set. */
 const NOT_THEIRS =
   /^(?:host|connection|content-length|transfer-encoding|te|trailer|upgrade|expect|keep-alive|proxy-.*)$/
 

@@ -2,7 +2,7 @@ import { AdmissionError } from '../errors.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
 import type { Collection } from './types.ts'
 
-/** A part of a DNS name, as groups, versions, resources and namespaces are. */
+/** A DNS label: the form of versions, resources and namespaces. */
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/
 const GROUP = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/
 const LABEL_KEY =
@@ -18,7 +18,7 @@ export function groupPath(apiVersion: string): string {
   return group === undefined ? `/api/${version}` : `/apis/${group}/${version}`
 }
 
-/** The path of the objects of a place. Throws `CLUSTER_REFUSED`. */
+/** The path of a collection. Throws `CLUSTER_REFUSED`. */
 export function collectionPath({ apiVersion, resource, namespace }: Collection): string {
   const base = groupPath(apiVersion)
   if (!LABEL.test(resource)) refuse('a resource', resource)
@@ -27,14 +27,20 @@ export function collectionPath({ apiVersion, resource, namespace }: Collection):
   return `${base}/namespaces/${namespace}/${resource}`
 }
 
-/** The path of one object. Names are whatever a path segment takes: those of RBAC have colons. Throws `CLUSTER_REFUSED`. */
+/**
+ * The path of one object. Any path segment is a valid name, since RBAC names contain colons. Throws
+ * `CLUSTER_REFUSED`.
+ */
 export function objectPath(place: Collection, name: string): string {
   const isSegment = name !== '' && name !== '.' && name !== '..' && !/[/%]/.test(name)
   if (!isSegment || name.length > MAX_NAME_CHARS) refuse('the name of an object', name)
   return `${collectionPath(place)}/${encodeURIComponent(name)}`
 }
 
-/** The query for objects with all of these labels; empty for none. Throws `CLUSTER_REFUSED` for what would be another selector. */
+/**
+ * The `labelSelector` query for objects with all these labels; empty for none. Throws
+ * `CLUSTER_REFUSED` for an invalid key or value, which could inject another selector.
+ */
 export function labelQuery(labels: JsonValue): string {
   const terms = Object.entries(isJsonObject(labels) ? labels : {}).map(([key, value]) => {
     if (!LABEL_KEY.test(key)) refuse('a label key', key)

@@ -3,15 +3,16 @@ import type { RegexNode } from '../cel/regex/node.ts'
 import { parse } from '../cel/regex/parse.ts'
 import { MAX_RANDOM_CHARS } from '../limits.ts'
 
-/** A whole number from 0 to below `bound`, each as likely. */
+/** Returns a uniformly distributed integer in [0, `bound`). */
 export type Draw = (bound: number) => number
 
-/** Repetitions of `*`, `+` and `{n,}` beyond the fewest. */
+/** Maximum repetitions of `*`, `+` and `{n,}` beyond their minimum. */
 const MORE = 10
 
 /**
- * A text that a pattern in Go's syntax matches as a whole, made by chance. Throws a SyntaxError for a pattern that is none, a RangeError
- * where it is too long or only a text that was looked for would match (`a\bb`).
+ * A random string that fully matches an RE2 pattern. Throws a SyntaxError for an invalid pattern,
+ * and a RangeError when the string is too long or fails an assertion (`a\bb`): there is no
+ * backtracking.
  */
 export function randomText(pattern: string, draw: Draw = secureDraw): string {
   const { node } = parse(pattern)
@@ -50,7 +51,7 @@ class Maker {
         return out
       }
       default:
-        // Whether an assertion holds is seen on the whole text.
+        // Assertions are checked afterwards, against the whole string.
         return ''
     }
   }
@@ -67,7 +68,7 @@ class Maker {
     return String.fromCodePoint(...runes)
   }
 
-  /** A printable ASCII character where the class has one: `.` and `[^a]` mean a character, not half of Unicode. */
+  /** Picks from a class, preferring printable ASCII so that `.` and `[^a]` give readable output. */
   #oneOf(ranges: readonly number[]): number {
     const printable = within(ranges, 0x20, 0x7e)
     const runs = printable.length > 0 ? printable : within(ranges, 0, 0x10ffff)
@@ -89,7 +90,7 @@ function within(ranges: readonly number[], low: number, high: number): [number, 
   return runs
 }
 
-/** Values past the last whole multiple of the bound are drawn again, or the first ones would be more likely. */
+/** Uses rejection sampling to avoid modulo bias. */
 function secureDraw(bound: number): number {
   const limit = 2 ** 32 - (2 ** 32 % bound)
   for (;;) {

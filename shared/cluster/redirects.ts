@@ -2,7 +2,7 @@ import { AdmissionError } from '../errors.ts'
 import type { FetchPort } from '../ports.ts'
 import { discard } from '../registry/body.ts'
 
-/** A fetch that takes no redirect for an answer: it would carry a token, or a request, where nobody sent it. */
+/** A fetch that fails on redirects, which could carry a token or a request to another host. */
 export function withoutRedirects(fetch: FetchPort): FetchPort {
   return async (url, init) => {
     const response = await fetch(url, init)

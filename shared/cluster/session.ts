@@ -16,9 +16,9 @@ import type {
   JsonRecord,
 } from './types.ts'
 
-/** A host call of a policy that is about what surrounds the request. */
+/** A host call that is not about images: `resource.*`, `http.*`, time, random, YAML or gzip. */
 export interface ContextCall {
-  /** As `cel/library/kyverno-host.ts` names it. */
+  /** The function, as `cel/library/kyverno-host.ts` names it. */
   name: string
   args: readonly JsonValue[]
 }
@@ -26,20 +26,20 @@ export interface ContextCall {
 export interface ContextOptions {
   ports: ContextPorts
   cluster: string
-  /** Ends with the review. */
+  /** Aborts when the review ends. */
   signal: AbortSignal
   /** Epoch milliseconds. */
   now: () => number
 }
 
-/** What few policies need, by the need of an expression: loaded when it is asked for. */
+/** Modules that few policies need, loaded on first use. */
 const RARE_PARTS = {
   random: () => import('./random.ts'),
   yaml: () => import('./yaml.ts'),
   gzip: () => import('./gzip.ts'),
 }
 
-/** What policies of one review ask of the world beside images. Whoever calls it asks everything once. */
+/** Answers the context calls of one review. The caller deduplicates them. */
 export class ContextSession {
   readonly #options: ContextOptions
   readonly #budgets: { cluster: CallBudget; http: CallBudget }
@@ -65,7 +65,7 @@ export class ContextSession {
     this.#client = ports.cluster?.(cluster)?.session(this.#budgets.cluster.context)
   }
 
-  /** Requests so far, for the record. */
+  /** Requests made so far, for the log. */
   get calls(): { cluster: number; http: number } {
     return { cluster: this.#budgets.cluster.calls, http: this.#budgets.http.calls }
   }
@@ -76,8 +76,8 @@ export class ContextSession {
   }
 
   /**
-   * The answer to a call of a policy, of this namespace when it is a namespaced one: then that is the only one it sees. Throws an
-   * AdmissionError with the reason where there is none.
+   * The result of a call. `namespace` is that of a namespaced policy, whose reads are confined to
+   * it. Throws an AdmissionError on failure.
    */
   async answer({ name, args }: ContextCall, namespace: string | undefined): Promise<JsonValue> {
     const [first = '', second = '', third = '', fourth = null] = args
@@ -130,7 +130,10 @@ export class ContextSession {
     throw new AdmissionError('HTTP_REFUSED', HTTP_IN_NAMESPACE)
   }
 
-  /** What needs nobody. It is found out once like everything else, so that time and chance are the same until the answer is out. */
+  /**
+   * Functions without network access. They are evaluated once like any host call, so the time and
+   * random strings stay the same throughout the review.
+   */
   async #local(name: string, argument: string): Promise<JsonValue> {
     try {
       switch (name) {
@@ -156,6 +159,6 @@ export class ContextSession {
 
 const NO_HTTP = 'policies make no requests: the config has no http.allow'
 
-/** Upstream's message, with the switch that is ours. */
+/** Kyverno's message, naming our own setting. */
 const HTTP_IN_NAMESPACE =
   'http calls are not allowed in namespaced policies: set http.namespacedPolicies to enable'

@@ -1,12 +1,11 @@
 import type { JsonValue } from '../json.ts'
 import type { CallContext } from '../registry/fetch.ts'
 
-/** A JSON object. */
 export interface JsonRecord {
   [key: string]: JsonValue
 }
 
-/** Where objects of one kind are: in a namespace, or for an empty one in all of them or in none. */
+/** The objects of one resource type. An empty namespace means all namespaces, or cluster scope. */
 export interface Collection {
   /** `v1`, or `group/version`. */
   apiVersion: string
@@ -16,8 +15,8 @@ export interface Collection {
 }
 
 /**
- * The API server of one cluster, read only, as one review sees it. Throws `CLUSTER_REFUSED` (the token may not, or what is asked for
- * cannot be), `CLUSTER_UNAVAILABLE`, `CLUSTER_RESPONSE_INVALID` and `DEADLINE_EXCEEDED`.
+ * Read-only access to one API server for one review. Throws `CLUSTER_REFUSED` (forbidden or invalid
+ * request), `CLUSTER_UNAVAILABLE`, `CLUSTER_RESPONSE_INVALID` and `DEADLINE_EXCEEDED`.
  */
 export interface ClusterSession {
   /** The namespace of that name, at most `NAMESPACE_TTL_MS` old; null when there is none. */
@@ -26,11 +25,11 @@ export interface ClusterSession {
   get(place: Collection, name: string): Promise<JsonRecord | null>
   /** A list object, its `items` those with all of the labels. */
   list(place: Collection, labels: JsonValue): Promise<JsonRecord>
-  /** The resource that objects of a kind are. */
+  /** The resource name of a kind, from API discovery. */
   resourceOf(apiVersion: string, kind: string): Promise<string>
 }
 
-/** The connection to one cluster: one per isolate, keeps what may be kept between reviews. */
+/** The client of one cluster. There is one per isolate, with caches that outlive a review. */
 export interface ClusterClient {
   session(context: CallContext): ClusterSession
 }
@@ -40,23 +39,26 @@ export interface HttpCall {
   method: 'GET' | 'POST'
   url: string
   headers: JsonValue
-  /** Of a POST. */
+  /** POST only. */
   body?: JsonValue
-  /** PEM certificates to trust in place of the platform's; empty for those. */
+  /** PEM certificates that replace the platform's trust store; empty to use that store. */
   ca: string
 }
 
-/** Who makes the requests of policies. Throws `HTTP_REFUSED`, `HTTP_UNAVAILABLE` and `DEADLINE_EXCEEDED`. */
+/**
+ * Sends the HTTP requests of policies. Throws `HTTP_REFUSED`, `HTTP_UNAVAILABLE` and
+ * `DEADLINE_EXCEEDED`.
+ */
 export interface HttpClient {
   /** True when namespaced policies may make requests, too. */
   readonly inNamespaces: boolean
   send(call: HttpCall, context: CallContext): Promise<JsonValue>
 }
 
-/** What is there to answer the policies of one isolate beside registries. */
+/** The clients through which policies reach clusters and HTTP services. */
 export interface ContextPorts {
   /** The connection to a cluster; undefined where the operator configured none. */
   cluster?: (name: string) => ClusterClient | undefined
-  /** Undefined where the operator lets policies ask nobody. */
+  /** Undefined when the operator allows no hosts. */
   http?: HttpClient
 }

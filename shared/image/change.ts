@@ -4,18 +4,18 @@ import type { ExtractedImage } from './types.ts'
 export interface ImageChange {
   /** Images that the old object does not have at the same place: in that list, in a container of that name. */
   added: ReadonlySet<string>
-  /** Where they stand. A container that had the same text before is not among them. */
+  /** The containers with an added image. One whose image is unchanged is never listed. */
   places: readonly ExtractedImage[]
-  /** Images that lost their digest: the old object has the same text with one. They are among the added ones, since a tag moves. */
+  /** Images whose digest was removed. They are also in `added`, since a tag can move. */
   unpinned: readonly UnpinnedImage[]
 }
 
-/** An image as it is written now, and what stood at its place. */
+/** An image without its digest, and the pinned reference that it replaces. */
 export interface UnpinnedImage extends ExtractedImage {
   before: string
 }
 
-/** What became of the images of an object. */
+/** Compares the images of the old and the new object, container by container. */
 export function imageChange(
   before: readonly ExtractedImage[],
   after: readonly ExtractedImage[],

@@ -10,7 +10,10 @@ const LISTS = ['containers', 'initContainers', 'ephemeralContainers'] as const
 const POD = ['spec']
 const TEMPLATE = ['spec', 'template', 'spec']
 
-/** Where the Pod spec is, by `group/Kind` (specs/image-validating-policy.md 5.1, and what Kyverno's mutate phase adds). */
+/**
+ * The path of the Pod spec by `group/Kind`, for the kinds that Kyverno extracts images from in
+ * either phase.
+ */
 const POD_SPECS: Readonly<Record<string, readonly string[]>> = {
   '/Pod': POD,
   '/PodTemplate': ['template', 'spec'],
@@ -23,7 +26,7 @@ const POD_SPECS: Readonly<Record<string, readonly string[]>> = {
   'batch/Job': TEMPLATE,
 }
 
-/** The same by `group/resource`, for a request whose kind says nothing. */
+/** `group/Kind` by `group/resource`: the fallback when the request's kind is not listed above. */
 const KIND_OF_RESOURCE: Readonly<Record<string, string>> = {
   '/pods': '/Pod',
   '/podtemplates': '/PodTemplate',
@@ -36,14 +39,17 @@ const KIND_OF_RESOURCE: Readonly<Record<string, string>> = {
   'batch/jobs': 'batch/Job',
 }
 
-/** Kinds of subresources that run nothing, by `group/Kind`. One that is not known to is no proof that nothing would run. */
+/** Subresource kinds known to run no image. An unlisted kind is not assumed to be harmless. */
 const RUNS_NOTHING: readonly string[] = ['autoscaling/Scale', 'policy/Eviction', '/Binding']
 
-/** What an object would run. */
+/** The images of an object. */
 export interface Extraction {
   /** Every image with its place, list by list in the object's own order. */
   images: readonly ExtractedImage[]
-  /** The CEL variable `images`: all three lists for Pods, their controllers and what is sent to these, no key at all for anything else. */
+  /**
+   * The CEL variable `images`: all three lists for Pods, their controllers and their subresources
+   * in `RUNS_NOTHING`; no keys otherwise.
+   */
   map: Readonly<Record<string, readonly string[]>>
 }
 
@@ -54,11 +60,15 @@ const EMPTY: Extraction = {
 }
 
 /**
- * The images of a request's object, or of `oldObject` when there is no object (DELETE). Scale, Eviction and
- * Binding of a Pod or a controller run no image, so that their lists are empty; upstream has no lists there, and every expression
- * about images denies. That is so here for the options of CONNECT, which may run anything in a Pod. Throws `IMAGE_LIST_INVALID` with every pointer where a list or an
- * image is not what it must be, so that nothing that may run is passed over. Like Kyverno it reads containers only:
- * image volumes (`spec.volumes[].image.reference`) are not extracted.
+ * The images of a request's object, or of `oldObject` on DELETE. As in Kyverno only containers are
+ * read, not image volumes (`spec.volumes[].image.reference`).
+ *
+ * Scale, Eviction and Binding run no image and get empty lists. Kyverno gives them no lists, so
+ * every expression about images denies. We keep that for CONNECT options, which can run anything in
+ * a Pod.
+ *
+ * Throws `IMAGE_LIST_INVALID` with a pointer to every malformed list or image, so that none is
+ * silently skipped.
  */
 export function extractImages(request: AdmissionRequest): Extraction {
   const path = request.operation === 'CONNECT' ? undefined : podSpecPath(request)
@@ -87,7 +97,7 @@ export function hasPodTemplate(request: AdmissionRequest): boolean {
   return request.operation !== 'CONNECT' && podSpecPath(request) !== undefined
 }
 
-/** What the object of a request makes Pods of: the parent of their spec. Undefined for a Pod and for whatever makes none. */
+/** The Pod template of the request's object. Undefined for a Pod and for kinds without one. */
 export function podTemplateOf(request: AdmissionRequest): JsonObject | undefined {
   const path = hasPodTemplate(request) ? podSpecPath(request) : undefined
   if (path === undefined || path === POD) return undefined
@@ -96,7 +106,7 @@ export function podTemplateOf(request: AdmissionRequest): JsonObject | undefined
   return isJsonObject(at) ? at : undefined
 }
 
-/** The kind decides, because it is what the object looks like; a subresource may have a kind of its own. */
+/** The kind takes precedence over the resource: a subresource may have a kind of its own. */
 function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
   const byKind = podSpecOf(request.kind)
   if (byKind !== undefined || request.subResource !== undefined) return byKind
@@ -104,7 +114,7 @@ function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
   return kind === undefined ? undefined : POD_SPECS[kind]
 }
 
-/** True for what is sent to a Pod or a controller and runs nothing itself. */
+/** True for a subresource of a Pod or controller that runs no image itself. */
 function isAboutPods(request: AdmissionRequest): boolean {
   const { group, kind } = request.kind
   return RUNS_NOTHING.includes(`${group}/${kind}`) && kindOfResource(request) !== undefined
@@ -121,7 +131,9 @@ function podSpecOf({ group, kind }: GroupVersionKind): readonly string[] | undef
   return Object.hasOwn(POD_SPECS, key) ? POD_SPECS[key] : undefined
 }
 
-/** On DELETE the object that goes away: an empty object stands for no object, as Go decodes null. */
+/**
+ * The object, or `oldObject` on DELETE. Go decodes null as an empty object, so that is absent too.
+ */
 function subject({ operation, object, oldObject }: AdmissionRequest): JsonObject | undefined {
   const isEmpty = object === null || (operation === 'DELETE' && Object.keys(object).length === 0)
   return (isEmpty ? oldObject : object) ?? undefined

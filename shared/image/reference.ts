@@ -3,7 +3,7 @@ import { AdmissionError } from '../errors.ts'
 import { MAX_REFERENCE_CHARS } from '../limits.ts'
 import type { ImageReference } from './types.ts'
 
-/** Docker Hub by go-containerregistry's name, and what people call it. */
+/** Docker Hub's canonical name in go-containerregistry, and its usual alias. */
 const DOCKER_HUB = 'index.docker.io'
 const DOCKER_HUB_ALIAS = 'docker.io'
 /** Where Docker Hub's API answers. */
@@ -75,7 +75,7 @@ export function apiHost(reference: Pick<ImageReference, 'registry'>): string {
   return registry === DOCKER_HUB ? DOCKER_HUB_API : registry
 }
 
-/** The tag is behind the last colon, unless a slash follows: then that colon is before a port. */
+/** The tag follows the last colon, unless a slash comes later: then the colon starts a port. */
 function splitTag(text: string, name: string): { base: string; tag: string | undefined } {
   const colon = name.lastIndexOf(':')
   if (colon < 0 || name.includes('/', colon)) return { base: name, tag: undefined }

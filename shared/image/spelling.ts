@@ -8,7 +8,7 @@ const DOCKER_HUB = [
 const DEFAULT_PORT = ':443'
 const LIBRARY = 'library/'
 
-/** The pieces of a reference, whatever they hold: nothing is checked here. */
+/** The parts of a reference, not validated. */
 interface Pieces {
   /** The registry as written; empty when there is none. */
   host: string
@@ -20,10 +20,12 @@ interface Pieces {
 }
 
 /**
- * Every text by which a container runtime would run the same image, the given one first: another case or the default port of the
- * registry, the names of Docker Hub with and without `library/`, `latest` and no tag at all. Also without its digest, because that
- * may have been appended to what somebody wrote. A rule about images that looks at one of them only is no rule: who writes the
- * reference chooses its spelling. Never throws; what no runtime accepts may have any spellings.
+ * Every reference that a container runtime resolves to the same image, the given one first. They
+ * vary the registry's case and default port, Docker Hub's names, `library/` and `:latest`, and omit
+ * the digest, which pinning may have appended.
+ *
+ * A rule that matched one spelling only could be bypassed with another. Never throws; the result
+ * for an invalid reference is unspecified.
  *
  * @example spellings('nginx') // ['nginx', 'nginx:latest', 'library/nginx', …, 'docker.io/library/nginx:latest', …]
  */
@@ -36,8 +38,8 @@ export function spellings(text: string): string[] {
 }
 
 /**
- * The spellings that differ from the text only in what nobody chooses on purpose: the registry in lower case and without the default
- * port, and the digest left out. The given text first.
+ * The given reference, then its trivial variants: the registry in lower case and without the
+ * default port, with and without the digest.
  */
 export function plainSpellings(text: string): string[] {
   const { host, path, tag, digest } = piecesOf(text)

@@ -10,9 +10,9 @@ export interface AddressPolicy {
 
 /** Hosts an operator names, each exactly `host` or `host:port`. */
 export interface AddressOptions {
-  /** Spoken to over plain HTTP. Naming a host here also allows it, wherever it is. */
+  /** Reached over plain HTTP. Listing a host also allows it, even at a private address. */
   plainHttpHosts?: readonly string[]
-  /** Spoken to over HTTPS although they are no public names: IP literals, cluster services, single labels. */
+  /** Non-public hosts allowed over HTTPS: IP literals, cluster services, single labels. */
   allowedHosts?: readonly string[]
 }
 
@@ -67,9 +67,10 @@ export function createAddressPolicy(options: AddressOptions = {}): AddressPolicy
 }
 
 /**
- * True for a name that can be in the public DNS: two labels or more, a top-level name of letters that is not kept for
- * private networks. Never for an IP address, however it is spelled: `hostname` is what the URL parser made of it, so
- * `0x7f.1` and `2130706433` arrive here as `127.0.0.1`.
+ * True for a name that can be in the public DNS: two labels or more, a top-level name of letters
+ * that is not reserved for private networks. Never for an IP address, however it is spelled:
+ * `hostname` has been normalised by the URL parser, so `0x7f.1` and `2130706433` arrive here as
+ * `127.0.0.1`.
  */
 export function isPublicHostName(hostname: string): boolean {
   const labels = hostname.split('.')
@@ -88,7 +89,10 @@ function endpointOf(url: URL): string {
   return `${url.hostname}:${url.port || (DEFAULT_PORT[url.protocol as Scheme] ?? '')}`
 }
 
-/** The root URL of `host[:port]`, or undefined when the URL parser reads anything else into it, even another spelling. */
+/**
+ * The root URL of `host[:port]`, or undefined if the URL parser reads it as anything else or
+ * rewrites it.
+ */
 function parseHost(host: string, scheme: Scheme): URL | undefined {
   const text = `${scheme}//${host.toLowerCase()}`
   if (!URL.canParse(text)) return undefined

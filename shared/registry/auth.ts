@@ -12,11 +12,11 @@ import type { Repository } from './types.ts'
 
 /** How one review logs in. Each method gives the value of an `Authorization` header. */
 export interface SessionAuth {
-  /** What worked last for this repository and its credential, or undefined to ask without. */
+  /** The cached header for this repository and credential; undefined to try anonymously. */
   authorization(where: Repository): Promise<string | undefined>
   /**
-   * The answer to a 401: a new header for a request that went out with `refused`. Calls that were refused alike share one
-   * answer. Throws `REGISTRY_UNAUTHORIZED` when there is none to give.
+   * A new header after a request sent with `refused` got a 401. Calls refused with the same header
+   * share one renewal. Throws `REGISTRY_UNAUTHORIZED` when none can be obtained.
    */
   renew(where: Repository, refused: string | undefined, challenge: string | null): Promise<string>
 }
@@ -29,10 +29,13 @@ export interface AuthOptions {
   tokenHosts: Readonly<Record<string, readonly string[]>>
 }
 
-/** A header that worked, under what it was got for. */
+/** `Authorization` headers by `Login.key`. */
 type Headers = Cache<string>
 
-/** Logins of all reviews of this isolate. They share settled tokens, each with those who have the same credential, and nothing else. */
+/**
+ * Registry authentication for one isolate. Reviews share only tokens already issued, and only when
+ * they use the same credential.
+ */
 export function createAuth(
   options: AuthOptions,
 ): (context: CallContext, credentials: CredentialsPort) => SessionAuth {
@@ -40,7 +43,10 @@ export function createAuth(
   return (context, credentials) => new OneSessionAuth(options, kept, context, credentials)
 }
 
-/** A credential and the key its tokens are kept under, in memory only: place and credential, so that a changed one gets its own. */
+/**
+ * A credential and its in-memory cache key. The key covers repository and credential, so a rotated
+ * credential gets new tokens.
+ */
 interface Login {
   credential: RegistryCredential | undefined
   key: string
@@ -53,7 +59,7 @@ class OneSessionAuth implements SessionAuth {
   readonly #credentials: CredentialsPort
   readonly #logins = new Map<string, Promise<Login>>()
   readonly #renewals = new Map<string, Promise<string>>()
-  /** Tokens too short-lived to be kept for others still serve the review they were got for. */
+  /** This review's tokens, including those too short-lived for the shared cache. */
   readonly #latest = new Map<string, string>()
 
   constructor(
@@ -160,7 +166,7 @@ class OneSessionAuth implements SessionAuth {
   async #lookUp(where: Repository, place: string): Promise<Login> {
     const { host, repository } = where
     const { limit, signal } = this.#context
-    // Whoever gives it may have to be asked over the network: that takes a connection of the request, too.
+    // A credential provider may use the network, so it is subject to the concurrency limit.
     const credential = await limit(() => this.#credentials(host, repository, signal)).catch(
       (thrown: unknown) => {
         throw asLoginFault(thrown, `credential for ${host}`)
@@ -178,7 +184,10 @@ function unauthorized(where: Repository, why: string): AdmissionError {
   return new AdmissionError('REGISTRY_UNAUTHORIZED', `${where.host}/${where.repository}: ${why}`)
 }
 
-/** Whatever a token service answers is about the login and never about the content that was asked for. */
+/**
+ * Reports a bad token response as a login failure, so that it is not blamed on the requested
+ * content.
+ */
 function asLoginFault(thrown: unknown, doing: string): AdmissionError {
   const error = toAdmissionError(thrown, doing)
   const isAboutContent =

@@ -1,16 +1,16 @@
 import { type Bytes, concat } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 
-/** Who waits for a body. */
+/** Cancellation and byte accounting for reading a body. */
 export interface BodyReader {
   signal: AbortSignal
-  /** Told of every chunk; what it throws ends the reading. */
+  /** Called for every chunk; throwing stops the read. */
   onBytes(count: number): void
 }
 
 /**
- * The whole body of a response. Throws `REGISTRY_TOO_LARGE` as soon as more than `maxBytes` are announced or have
- * arrived, and lets go of the connection: what was announced is never believed further than that.
+ * The whole body of a response. Cancels it and throws `REGISTRY_TOO_LARGE` as soon as
+ * `Content-Length` or the bytes received exceed `maxBytes`. The header is used for nothing else.
  */
 export async function readBody(
   response: Response,
@@ -27,7 +27,7 @@ export async function readBody(
   return body
 }
 
-/** The first `maxBytes` of a body that is read for its message only. */
+/** The first `maxBytes` of an error body. */
 export async function readStart(
   response: Response,
   maxBytes: number,
@@ -36,7 +36,7 @@ export async function readStart(
   return (await readUpTo(response, maxBytes, reader)).slice(0, maxBytes)
 }
 
-/** Ends a response nobody reads. How the transport takes that is of no interest: nothing more is wanted from it. */
+/** Cancels an unread body, ignoring transport errors. */
 export function discard(response: Response): void {
   if (response.body !== null && !response.body.locked) ignore(response.body.cancel())
 }
@@ -56,7 +56,7 @@ async function readUpTo(
     let length = 0
     while (length <= maxBytes) {
       const { done, value } = await reader.read()
-      // A reader given up ends like a body that is complete.
+      // A cancelled reader reports `done`, just like a complete body.
       signal.throwIfAborted()
       if (done) return concat(...chunks)
       chunks.push(value)

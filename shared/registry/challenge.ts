@@ -68,7 +68,7 @@ function unquote(quoted: string): string {
   return quoted.slice(1, -1).replace(/\\(.)/gs, '$1')
 }
 
-/** A header and how far it has been read. */
+/** A cursor over a header. */
 class Reader {
   readonly #text: string
   #at = 0
@@ -81,7 +81,7 @@ class Reader {
     return this.#at === this.#text.length
   }
 
-  /** What a sticky pattern matches here, read; or undefined. */
+  /** Consumes and returns the match of a sticky pattern, if there is one. */
   take(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.#at
     const match = pattern.exec(this.#text)?.[0]

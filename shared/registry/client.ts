@@ -8,13 +8,15 @@ import { createSession } from './session.ts'
 import { rememberSilence } from './silence.ts'
 import type { CredentialNames, RegistryClient } from './types.ts'
 
-/** What the registry client is made of. `plainHttpHosts` and `allowedHosts` are exact `host[:port]` of operators. */
 export interface RegistryClientOptions extends AddressOptions {
   fetch: FetchPort
   /** Epoch milliseconds. */
   now: () => number
   credentials: CredentialsPort
-  /** The logins behind names, in place of `credentials`; without it nobody can be logged in by name. */
+  /**
+   * Resolves credentials that a policy names, in place of `credentials`. Without it such logins
+   * fail.
+   */
   credentialsFor?: (names: CredentialNames) => CredentialsPort
   /** In [0, 1), for the jitter of retries; Math.random unless given. */
   random?: () => number

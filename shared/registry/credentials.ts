@@ -17,9 +17,10 @@ export interface CredentialEntry {
 type Fields = Record<string, unknown>
 
 /**
- * The credentials of a docker config: `config.json` and `.dockerconfigjson` with their `auths`, or the older `.dockercfg`
- * without. Throws `CONFIG_INVALID` with every fault. Credential helpers are refused: they are programs on somebody's
- * machine, and a login silently missing looks like an unsigned image.
+ * The credentials of a docker config: `config.json` and `.dockerconfigjson` with their `auths`, or
+ * the older `.dockercfg` without. Throws `CONFIG_INVALID` with every fault. Credential helpers are
+ * refused: they are programs on the user's machine, and a silently missing login would look like an
+ * unsigned image.
  *
  * @example parseDockerConfig('{"auths":{"registry.example":{"auth":"dTpw"}}}', 'regcred')
  */
@@ -78,7 +79,10 @@ function readEntry(key: string, value: unknown, path: string, faults: Fault[]): 
   return []
 }
 
-/** The credential, or what is wrong. Docker's own order: a registry token, an identity token, `auth`, the two fields. */
+/**
+ * The credential, or an error message. Precedence is Docker's: registry token, identity token,
+ * `auth`, username and password.
+ */
 function readCredential(entry: Fields): RegistryCredential | string {
   const [registryToken, identityToken, auth, username, password] = [
     'registrytoken',
@@ -111,14 +115,17 @@ function readAuth(auth: string): RegistryCredential | string {
   }
 }
 
-/** A login by Basic; credential helpers hand out identity tokens under the user `<token>`. */
+/**
+ * Basic credentials, except that credential helpers hand out identity tokens under the user
+ * `<token>`.
+ */
 function loginOf(username: string, password: string): RegistryCredential {
   return username === '<token>' && password !== ''
     ? { kind: 'identity', token: password }
     : { kind: 'basic', username, password }
 }
 
-/** The key for a message, without a login somebody wrote into it. */
+/** The key for a message, without any `user:password@` prefix. */
 function nameOf(key: string): string {
   return JSON.stringify(key.slice(key.lastIndexOf('@') + 1))
 }

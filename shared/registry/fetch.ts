@@ -7,34 +7,37 @@ import type { AddressPolicy } from './address.ts'
 import { discard, readBody, readStart } from './body.ts'
 import type { Silence } from './silence.ts'
 
-/** What one review brings to every call: its end, its share of connections, its count. */
+/** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
 export interface CallContext {
   signal: AbortSignal
   /** Runs the call when a connection is free. */
   limit<T>(run: () => Promise<T>): Promise<T>
-  /** Told before each HTTP request. */
+  /** Called before each HTTP request. */
   onRequest(): void
-  /** Told of every part of a body that arrives; throws when the review has had its share. */
+  /** Called for every body chunk; throws when the review's budget is spent. */
   onBytes(count: number): void
-  /** Without it every host is waited for. */
+  /** Fails calls to unresponsive hosts at once. Without it every call waits for its timeout. */
   silence?: Silence
 }
 
 export interface GuardedRequest {
   url: URL
-  /** What to POST, a form or a body with headers of its own. Without it the request is a GET. It goes nowhere else. */
+  /** Makes the request a POST, of a form or of a body with headers. It is never redirected. */
   post?: URLSearchParams | { headers: Readonly<Record<string, string>>; body: string }
   accept?: string
   /** Goes to the origin of `url` only. */
   authorization?: string | undefined
-  /** More headers of a GET. They go wherever it is redirected, so whoever sets them lets it go nowhere else. */
+  /**
+   * Extra headers of a GET. They follow redirects, so the caller's address policy must restrict
+   * those.
+   */
   headers?: Readonly<Record<string, string>>
-  /** Of a 2xx body. Of any other at most `MAX_ERROR_BYTES` are read. */
+  /** Limit for a 2xx body. Other bodies are truncated at `MAX_ERROR_BYTES`. */
   maxBytes: number
 }
 
 export interface GuardedResponse {
-  /** Where it came from in the end, after redirects. */
+  /** The final URL, after redirects. */
   url: URL
   status: number
   headers: Headers
@@ -60,13 +63,16 @@ export interface GuardedFetchOptions {
   addresses: AddressPolicy
   /** Tries of a call, the first included; `MAX_TRIES` when absent. */
   tries?: number
-  /** For a whole call: its redirects, its body, its second try and the wait before that. */
+  /** Timeout of the whole call, including redirects, body, retry and backoff. */
   callTimeoutMs: number
-  /** Only for hosts whose silence never lets anything in: that of a revocation service does, under `softfail`. */
+  /**
+   * Opts in to failing fast on unresponsive hosts. Only for calls that fail closed: under
+   * `softfail` an unreachable revocation service admits the image.
+   */
   heedsSilence?: true
 }
 
-/** A response, or why there was none that counts; `waitMs` is what the server asked for. */
+/** A response or a retryable failure; `waitMs` is from `Retry-After`. */
 type Attempt = { response: GuardedResponse } | { fault: AdmissionError; waitMs: number | undefined }
 
 /**
@@ -91,7 +97,7 @@ export function createGuardedFetch(options: GuardedFetchOptions): GuardedFetch {
 export function errorCodeOf(response: GuardedResponse): string {
   try {
     const parsed: unknown = JSON.parse(fromUtf8(response.body))
-    // Only looked into; whatever has no such field gives undefined or throws.
+    // The cast is safe: any other shape gives undefined or throws.
     const code = (parsed as { errors: { code: unknown }[] }).errors[0]?.code
     return typeof code === 'string' && /^[A-Z_]{1,40}$/.test(code) ? ` ${code}` : ''
   } catch {
@@ -165,7 +171,7 @@ async function followRedirects(
     }
     discard(response)
     if (redirects === MAX_REDIRECTS) throw lost(`${what}: more than ${MAX_REDIRECTS} redirects`)
-    // It may hold a token or a signature of one, and no token service redirects.
+    // The body may hold a token or a signed assertion, and token services do not redirect.
     if (request.post !== undefined) throw lost(`${what}: answers a login with a redirect`)
     if (location === '' || !URL.canParse(location, url.href)) {
       throw lost(`${what}: redirects to no URL`)
@@ -229,9 +235,12 @@ function lost(message: string): AdmissionError {
   return new AdmissionError('REGISTRY_UNREACHABLE', message)
 }
 
-/** ` (ECONNREFUSED)`: the platform's code for what went wrong, which tells DNS from TLS from a port nobody listens on; or nothing. */
+/**
+ * The platform's error code as a message suffix, such as ` (ECONNREFUSED)`, or empty. It
+ * distinguishes DNS, TLS and connection failures.
+ */
 export function networkCodeOf(thrown: unknown): string {
-  // Platforms wrap the error that has the code; a few levels are looked into.
+  // Platforms wrap the error that has the code, so follow `cause` a few levels.
   for (let at = thrown, depth = 0; at instanceof Error && depth < 4; at = at.cause, depth++) {
     const code = 'code' in at ? at.code : undefined
     if (typeof code === 'string' && /^[A-Z][A-Z0-9_]{2,60}$/.test(code)) return ` (${code})`

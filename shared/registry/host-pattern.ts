@@ -1,4 +1,4 @@
-/** Where a credential applies: a key of a docker config, taken apart. */
+/** A parsed docker config key: the hosts and repositories that a credential applies to. */
 export interface HostPattern {
   /** Labels of the host, lower case; `*` inside a label stands for any characters of that label. */
   labels: readonly string[]
@@ -51,7 +51,7 @@ export function matchesHost(pattern: HostPattern, host: string, repository: stri
   )
 }
 
-/** Negative when `a` says more than `b`: a longer path first, then fewer `*`. */
+/** Negative when `a` is more specific than `b`: a longer path first, then fewer `*`. */
 export function compareSpecificity(a: HostPattern, b: HostPattern): number {
   return b.path.length - a.path.length || stars(a) - stars(b)
 }

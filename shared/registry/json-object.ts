@@ -8,7 +8,7 @@ import {
   MIN_DOCUMENT_VALUES,
 } from '../limits.ts'
 
-/** A JSON object from a registry. Ask it with `Object.hasOwn` semantics only: `field` does. */
+/** A JSON object from a registry. Read own properties only, with `field`. */
 export interface RegistryObject {
   [key: string]: JsonValue
 }
@@ -20,7 +20,7 @@ export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject
   throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
 }
 
-/** Values that a document of a registry may have, by its length. */
+/** The maximum number of JSON values allowed in a registry document of this size. */
 export function maxValuesOf(bytes: Uint8Array): number {
   const byLength = Math.floor(bytes.length / DOCUMENT_BYTES_PER_VALUE)
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
@@ -49,7 +49,7 @@ function parse(bytes: Uint8Array, what: string): JsonValue {
   }
 }
 
-/** Objects and arrays take many times the memory of their text, so this is decided before there are any. */
+/** Checked before parsing: objects and arrays take many times the memory of their source. */
 function isTooComplex(text: string, maxValues: number): boolean {
   let depth = 0
   let values = 0

@@ -1,5 +1,5 @@
 const LINK = /<([^<>]*)>([^<]*)/g
-/** One parameter at a time and its value to the end, so that no header takes longer than it is long. */
+/** Consumes one whole parameter per match, which keeps parsing linear in the header's length. */
 const PARAMETER = /;[ \t]*([^\s;="]*)[ \t]*(?:=[ \t]*(?:"([^"]*)"?|([^;,"]*)))?/g
 
 /**

@@ -38,8 +38,9 @@ export async function readManifest(
 }
 
 /**
- * The descriptors of an index that can be used. Those without a sound digest, size or media type are left out, as cosign
- * does: anyone who may push may add one. A missing or odd `artifactType` is no reason, because registries lose and rewrite it.
+ * The valid descriptors of an index. As in cosign, one with a bad digest, size or media type is
+ * skipped, since anyone with push access can add one. A missing or odd `artifactType` is tolerated:
+ * registries drop and rewrite it.
  */
 export function descriptorsOf(index: RegistryObject): readonly Descriptor[] {
   const entries = field(index, 'manifests')
@@ -85,7 +86,7 @@ function isKnown(mediaType: string): boolean {
   return INDEXES.includes(mediaType) || MANIFESTS.includes(mediaType)
 }
 
-/** The annotations that are strings of a bearable length, on a prototype-free record: keys come from outside. */
+/** String annotations within the size limit. Keys are untrusted, so the record has no prototype. */
 function stringsOf(annotations: RegistryObject): Record<string, string> {
   const strings: Record<string, string> = Object.create(null)
   for (const [key, value] of Object.entries(annotations)) {

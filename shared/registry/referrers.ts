@@ -6,14 +6,19 @@ import { nextPage } from './link.ts'
 import { descriptorsOf, essenceOf, OCI_INDEX } from './manifest.ts'
 import type { Descriptor, Referrers } from './types.ts'
 
-/** Statuses that say "no such call here". The specification has 404; registries that predate the call also give the others. */
+/**
+ * Statuses that mean the referrers API is not supported. The OCI distribution specification says
+ * 404; older registries also send the others.
+ */
 const NO_SUCH_CALL: readonly number[] = [400, 404, 405, 406, 501]
 
 /**
- * The referrers that a registry lists at this URL, or undefined when it has no referrers API and its fallback tag must be
- * read. A list is no proof of anything: each manifest says itself what it is and what it refers to. Pages are followed on
- * the same origin only, because the login goes with them. Nobody publishes the list as such, so one that cannot be read is
- * `REGISTRY_UNREACHABLE`, and one that is too long has more than are given.
+ * The referrers listed at this URL, or undefined when the registry has no referrers API and the
+ * fallback tag must be read. The list is only a hint: each manifest states its own type and
+ * subject. Pagination stays on one origin, because the credential is sent along.
+ *
+ * The registry generates the list, so an unreadable one is `REGISTRY_UNREACHABLE` and not a content
+ * fault. An overlong one is truncated, with `omitted` set.
  */
 export async function listReferrers(
   first: URL,
@@ -46,7 +51,10 @@ function atMost(found: ReadonlyMap<string, Descriptor>, goesOn: boolean): Referr
   return { descriptors, omitted: found.size - descriptors.length + (goesOn ? 1 : 0) }
 }
 
-/** Whoever pushes chooses how long the entries are: a long page must not make what is on the others look absent. */
+/**
+ * Undefined for an oversized page. Anyone with push access can inflate one, and that must not hide
+ * the entries of other pages.
+ */
 async function unlessTooLarge(answer: Promise<GuardedResponse>) {
   try {
     return await answer
@@ -70,7 +78,7 @@ function readPage(response: GuardedResponse, what: string): readonly Descriptor[
   throw unreadable(`${what}: answered no list`)
 }
 
-/** Also a page of something else under that path, as catch-all web interfaces give it. */
+/** Also true for a 200 that is not an index, as catch-all web UIs send. */
 function hasNoApi(response: GuardedResponse): boolean {
   if (NO_SUCH_CALL.includes(response.status)) return true
   return response.status === 200 && essenceOf(response.headers.get('content-type')) !== OCI_INDEX

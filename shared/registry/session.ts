@@ -23,13 +23,13 @@ import type {
 export interface SessionOptions {
   fetch: GuardedFetch
   addresses: AddressPolicy
-  /** Undefined for the registries' own logins. */
+  /** `names` is undefined for the default credentials. */
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
   signal: AbortSignal
   silence: Silence | undefined
 }
 
-/** A session whose calls end with the signal. Everything but its tokens is forgotten with it. */
+/** A session whose calls abort with the signal. Only its tokens outlive it. */
 export function createSession(options: SessionOptions): RegistrySession {
   return new OneSession(options, new Budget(options), undefined)
 }
@@ -39,10 +39,10 @@ export function repositoryOf(reference: ImageReference): Repository {
   return { host: apiHost(reference), repository: reference.repository }
 }
 
-/** What all sessions of one request spend together. */
+/** The call and byte budget shared by all sessions of one request. */
 class Budget {
   readonly context: CallContext
-  /** Sessions with logins of their own, by the names of those. */
+  /** Sessions with named credentials, keyed by those names. */
   readonly sessions = new Map<string, RegistrySession>()
   calls = 0
   #bytes = 0
@@ -61,7 +61,9 @@ class Budget {
     }
   }
 
-  /** Not a fault of the content: whoever fills the budget must not make the signatures of other images look absent. */
+  /**
+   * An exhausted budget is not a content fault: one huge image must not make others look unsigned.
+   */
   #spend(bytes: number): void {
     this.#bytes += bytes
     if (this.#bytes <= MAX_SESSION_BYTES) return
@@ -114,7 +116,7 @@ class OneSession implements RegistrySession {
     const { host, repository: name } = repository
     return this.#once(['manifest', host, name, reference], async () => {
       const manifest = await this.#fetchManifest(repository, reference)
-      // Whoever asks for it by its digest next has it already.
+      // Memoise it under its digest too, which saves the next request.
       const byDigest = JSON.stringify(['manifest', host, name, manifest?.descriptor.digest])
       if (!this.#shared.has(byDigest)) this.#shared.set(byDigest, Promise.resolve(manifest))
       return manifest
@@ -175,7 +177,7 @@ class OneSession implements RegistrySession {
     return readManifest(response.body, response.headers.get('content-type'), what)
   }
 
-  /** Any response but 401 and 403, after logging in where that was asked for. */
+  /** A GET that logs in when challenged. Throws `REGISTRY_UNAUTHORIZED` for a final 401 or 403. */
   async #get(
     repository: Repository,
     url: URL,
@@ -185,7 +187,7 @@ class OneSession implements RegistrySession {
     const request = { url, maxBytes, ...(accept === undefined ? {} : { accept }) }
     const authorization = await this.#auth.authorization(repository)
     const first = await this.#options.fetch({ ...request, authorization }, this.#budget.context)
-    // A challenge from where a redirect led is not the registry's.
+    // A challenge from another origin, after a redirect, is not the registry's.
     if (first.status !== 401 || first.url.origin !== url.origin) return allowed(first, repository)
     const challenge = first.headers.get('www-authenticate')
     const renewed = await this.#auth.renew(repository, authorization, challenge)
@@ -202,10 +204,10 @@ class OneSession implements RegistrySession {
     return new URL(`/v2/${name}/${path}`, this.#options.addresses.baseUrl(repository.host))
   }
 
-  /** What `run` gives; run once for each key. */
+  /** Memoises `run` by key. */
   #once<T>(key: readonly unknown[], run: () => Promise<T>): Promise<T> {
     const text = JSON.stringify(key)
-    // A key names the call it belongs to, and with that its type.
+    // The key includes the method name, which determines the type.
     const known = this.#shared.get(text) as Promise<T> | undefined
     const result = known ?? run()
     this.#shared.set(text, result)
@@ -219,7 +221,7 @@ function allowed(response: GuardedResponse, repository: Repository): GuardedResp
   throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${nameOf(repository)}: answered ${said}`)
 }
 
-/** Any other status is the registry's trouble and says nothing about what was published. */
+/** Any status but 200 is a registry failure and says nothing about the published content. */
 function assertOk(response: GuardedResponse, what: string): void {
   if (response.status === 200) return
   const said = `${response.status}${errorCodeOf(response)}`

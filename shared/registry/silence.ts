@@ -2,38 +2,44 @@ import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
 import { REGISTRY_CALL_TIMEOUT_MS, SILENCE_MS, SILENT_AFTER_MS } from '../limits.ts'
 
-/** A host, and the milliseconds that somebody waited for it in vain. */
+/** An unresponsive host, and how long a call waited for it. */
 export type SilentHost = readonly [host: string, waitedMs: number]
 
-/** Whose request a session is for, and the hosts that an earlier webhook of that request waited for in vain. */
+/** The requesting cluster, and the hosts that timed out in an earlier webhook of the request. */
 export interface Asker {
   cluster: string
   silent: readonly SilentHost[]
-  /** The time that the request has, milliseconds. */
+  /** The request's time budget. */
   timeMs: number | undefined
 }
 
-/** What one request knows of hosts that say nothing. */
+/** One request's view of the circuit breaker for unresponsive hosts. */
 export interface Silence {
-  /** Those that it waited for in vain, or was told not to wait for. */
+  /** Milliseconds waited, by host: those that timed out here or are known to be unresponsive. */
   readonly hosts: ReadonlyMap<string, number>
-  /** The host has answered a call, whatever it said. */
+  /** Records that the host responded, with any status. */
   heard(host: string): void
-  /** Runs a call unless its host is silent, and notes when it turns out to be. Throws `REGISTRY_UNREACHABLE` in its place. */
+  /**
+   * Runs a call and records a timeout. Throws `REGISTRY_UNREACHABLE` at once if the host is known
+   * to be unresponsive.
+   */
   guard<T>(host: string, what: string, run: () => Promise<T>): Promise<T>
 }
 
 /**
- * Remembers hosts that let somebody wait and answered nobody meanwhile. For a few seconds the same cluster does not wait for them again: its next
- * webhook would find the same, and have no time left to say so. Only a wait starts those seconds, so that steady requests cannot prolong them.
+ * A circuit breaker per cluster and host. It opens for a few seconds when a call fails after a long
+ * wait in which the host answered no other call. Otherwise the cluster's next webhook would wait
+ * too, and have no time left to report why. Only a real wait opens it, so steady traffic cannot
+ * hold it open.
  */
 export function rememberSilence(now: () => number): (asker: Asker) => Silence {
   const silent = new Cache<number>()
-  /** The number of each host's last answer: one slow manifest among quick ones is no outage. */
+  /** Sequence number of each host's last response: one slow manifest is not an outage. */
   const lastAnswers = new Cache<number>()
   let answers = 0
   return ({ cluster, silent: told, timeMs = REGISTRY_CALL_TIMEOUT_MS }) => {
-    // Whoever can wait much longer tries for itself: a webhook with a short timeout must not make a slow registry a dead one for all.
+    // A request with a much longer timeout tries anyway: a webhook with a short one must not mark a
+    // slow registry as down for all.
     const enoughMs = Math.min(timeMs, REGISTRY_CALL_TIMEOUT_MS) - SILENT_AFTER_MS
     const hosts = new Map(told.filter(([, waitedMs]) => waitedMs >= enoughMs))
     return {

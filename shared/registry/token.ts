@@ -8,7 +8,7 @@ import {
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
 import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
 
-/** What is asked of a token service. The scope is ours, never the challenge's. */
+/** A request to a token service. The scope is ours, never the challenge's. */
 export interface TokenRequest {
   realm: URL
   service: string | undefined
@@ -20,8 +20,9 @@ export interface TokenRequest {
 }
 
 /**
- * A token and when to stop using it (epoch milliseconds). Throws `REGISTRY_UNAUTHORIZED` when the service says
- * anything but yes, `REGISTRY_RESPONSE_INVALID` when it gives no token that can stand in a header.
+ * A token and when to stop using it (epoch milliseconds). Throws `REGISTRY_UNAUTHORIZED` for any
+ * status but 200, `REGISTRY_RESPONSE_INVALID` when the token is missing or not a valid header
+ * value.
  */
 export async function fetchToken(
   request: TokenRequest,
@@ -58,7 +59,7 @@ function toHttp(request: TokenRequest): GuardedRequest {
   return { url, authorization: basic, maxBytes: MAX_TOKEN_BYTES }
 }
 
-/** Milliseconds from the request on. */
+/** The token's lifetime in milliseconds, counted from the request. */
 function lifetimeOf(body: RegistryObject): number {
   const seconds = field(body, 'expires_in')
   if (typeof seconds !== 'number' || seconds < 0) return REGISTRY_TOKEN_TTL_MS

@@ -14,14 +14,14 @@ export interface Descriptor {
   annotations?: Record<string, string>
 }
 
-/** What refers to a digest, each once. */
+/** The referrers of a digest, without duplicates. */
 export interface Referrers {
   descriptors: readonly Descriptor[]
-  /** How many more there are beyond the bounds, at least. */
+  /** A lower bound on the number left out because of a limit. */
   omitted: number
 }
 
-/** Where in a registry: `host[:port]` to talk to (docker.io's is registry-1.docker.io) and the repository. */
+/** A repository and its API `host[:port]` (registry-1.docker.io for docker.io). */
 export interface Repository {
   host: string
   repository: string
@@ -34,24 +34,27 @@ export interface Manifest {
   json: { [key: string]: JsonValue }
 }
 
-/** An image reference settled once per request. Everything later uses the digest. */
+/** An image reference resolved once per request. Everything later uses the digest. */
 export interface ResolvedImage {
   reference: ImageReference
   repository: Repository
   descriptor: Descriptor
 }
 
-/** Entries of the operator's config that stand for the registries' own logins: names only, a secret is in no policy. */
+/**
+ * Credentials in the operator's config that replace the default ones. Policies hold their names
+ * only, never a secret.
+ */
 export interface CredentialNames {
   /** `namespace/name` or `name`, as the config has them. */
   secrets: readonly string[]
   providers: readonly CredentialProvider[]
 }
 
-/** Where logins come from, by the names policies use (specs/image-validating-policy.md 4.9). */
+/** A value of `credentials.providers` in a Kyverno image policy. */
 export type CredentialProvider = (typeof CREDENTIAL_PROVIDERS)[number]
 
-/** All of them; `default` is what the config has without a provider. */
+/** `default` means the credentials that the config has without a provider. */
 export const CREDENTIAL_PROVIDERS = ['default', 'amazon', 'azure', 'google', 'github'] as const
 
 /**
@@ -68,17 +71,17 @@ export interface RegistrySession {
   /** Referrers of a digest: the referrers API, or the fallback tag where it does not exist. At most `MAX_REFERRERS`. */
   referrers(repository: Repository, digest: string): Promise<Referrers>
   /**
-   * The same request with other logins, always the same session for the same names: bounds and counts are those of the request,
-   * while nothing that was found out or logged in to here is used there, or the other way round.
+   * A session of the same request with other credentials, memoised by their names. It shares the
+   * request's budget, but neither responses nor tokens.
    */
   withCredentials(names: CredentialNames): RegistrySession
-  /** What other guarded calls of the request go by: its end, its share of connections, its count of calls and bytes. */
+  /** The request's signal, concurrency limit and budget, for other guarded calls to share. */
   readonly context: CallContext
-  /** HTTP requests of the request made so far, whatever their logins. */
+  /** HTTP requests made so far, across all sessions of the request. */
   readonly calls: number
 }
 
-/** One per isolate; keeps tokens between requests, and for seconds which hosts do not answer. */
+/** One per isolate. Caches tokens across requests and, briefly, which hosts are unresponsive. */
 export interface RegistryClient {
   session(signal: AbortSignal, asker?: Asker): RegistrySession
 }

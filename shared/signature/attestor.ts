@@ -6,7 +6,7 @@ import { parseKmsReference } from './keys/kms-reference.ts'
 import { publicKeyFromPem } from './keys/pem.ts'
 import type { CosignKeyAttestor, HashAlgorithm } from './types.ts'
 
-/** What every `attestors[].cosign` of a policy may have beside its signer. */
+/** The fields that all kinds of `attestors[].cosign` share. */
 export type CosignOptions = Pick<
   CosignKeyAttestor,
   'name' | 'annotations' | 'source' | 'predicateTypes' | 'trust'
@@ -22,8 +22,9 @@ export interface CosignKeyFields extends CosignOptions {
 }
 
 /**
- * The attestor a policy's key fields describe, with its hash. The key or reference is checked here, when the policy
- * loads: throws `KEY_INVALID`, `KMS_REFERENCE_INVALID`, or `POLICY_UNSUPPORTED` for another key service.  What the trust holds is not.
+ * The attestor a policy's key fields describe, with its hash. The key or reference is checked here,
+ * when the policy loads: throws `KEY_INVALID`, `KMS_REFERENCE_INVALID`, or `POLICY_UNSUPPORTED` for
+ * another key service. `trust` is not validated here.
  */
 export async function createCosignKeyAttestor(fields: CosignKeyFields): Promise<CosignKeyAttestor> {
   const { data, kms, hashAlgorithm, ...options } = fields

@@ -10,10 +10,10 @@ import type { SigstoreSigner } from './sigstore/types.ts'
 import type { CheckStep, CosignAttestor, CosignKeyAttestor, HashAlgorithm } from './types.ts'
 import { quote } from './untrusted.ts'
 
-/** Finds out whether the attestor made a signature. Never rejects. */
+/** Verifies one signature against an attestor. Never rejects. */
 export type SignatureCheck = (content: SignedContent) => Promise<SignatureVerdict>
 
-/** A yes by a key, with what KMS has to know to confirm it. */
+/** A verdict under a public key. On success it has the algorithm, which KMS needs to confirm it. */
 type CheckedByKey =
   | (SignatureVerdict & { kind: 'yes'; algorithm: SignatureAlgorithm })
   | (SignatureVerdict & { kind: 'no' })
@@ -29,7 +29,10 @@ export interface KeySources {
   signal: AbortSignal
 }
 
-/** The check for one cosign attestor in one request: who signed, who witnessed it, and what the signer said beside it. */
+/**
+ * The check for one cosign attestor in one request: the signer, the Sigstore evidence, then the
+ * signed annotations.
+ */
 export function createSignatureCheck(
   attestor: CosignAttestor,
   sources: KeySources,
@@ -48,7 +51,9 @@ export function createSignatureCheck(
   }
 }
 
-/** The signature first, which costs least; then who has seen it, then what only KMS may say. */
+/**
+ * Cheapest first: the signature, then transparency log and timestamps, then confirmation by KMS.
+ */
 async function checkByKey(
   content: SignedContent,
   attestor: CosignKeyAttestor,
@@ -74,7 +79,7 @@ async function checkByKey(
   return failed(checked, 'kms', 'signature is not by this key, says KMS')
 }
 
-/** What verifies chains and logs is loaded when the first signature asks for it. */
+/** The Sigstore verifier is loaded on first use. */
 async function checkBySigstore(
   content: SignedContent,
   attestor: CosignAttestor,
@@ -103,7 +108,7 @@ const WITNESSED: Readonly<Record<CosignAttestor['kind'], string>> = {
   'cosign-certificate': 'signature and certificate verify',
 }
 
-/** A no after what has passed. */
+/** A rejection that keeps the steps passed so far. */
 function failed({ steps = [] }: SignatureVerdict, check: string, detail: string): SignatureVerdict {
   return { kind: 'no', detail, steps: [...steps, { check, passed: false, detail }] }
 }
@@ -115,7 +120,7 @@ async function materialOf(
   const known = trusts.get(attestor.hash, 0)
   if (known !== undefined) return known
   const { loadMaterial } = await import('./sigstore/attestor.ts')
-  // Attestors of one root share it, once it is loaded.
+  // Attestors with the same trust settings share the parsed trust.
   const shared = JSON.stringify(attestor.trust ?? null)
   const material = await loadMaterial(attestor, trusts.get(shared, 0)?.trust).catch(couldNotLoad)
   const { trust } = material
@@ -124,14 +129,14 @@ async function materialOf(
   return material
 }
 
-/** All of it was right when the policy was loaded, so what is wrong now is where this runs. */
+/** The attestor was validated when its policy loaded, so a failure now is the runtime's. */
 function couldNotLoad(cause: unknown): never {
   const reason = cause instanceof Error ? cause.message : String(cause)
   const message = `signatures of this kind cannot be verified here: ${reason}`
   throw new AdmissionError('INTERNAL', message, { cause })
 }
 
-/** Only what was signed satisfies them: annotations of a layer are anybody's who may push (image-validating-policy.md 4.6). */
+/** Compares signed annotations only: anyone with push access can change those of a layer. */
 function checkAnnotations(
   checked: SignatureVerdict,
   { annotations = {} }: SignedContent,

@@ -3,14 +3,14 @@ import type { Descriptor, Repository } from '../registry/types.ts'
 import type { Artifact, OpenedBundle } from './sigstore/types.ts'
 import type { Candidate } from './types.ts'
 
-/** The image a signature has to be about: where it is and its digest, settled once per request. */
+/** The signed image: its repository and digest, resolved once per request. */
 export interface Subject {
   repository: Repository
   /** `sha256:<64 hex>`. */
   digest: string
-  /** Where its signatures and attestations are, when not beside it. */
+  /** The repository of its signatures and attestations, if not the image's own. */
   store?: Repository
-  /** Stands before the tags of its signatures and attestations. */
+  /** Prefix of its `.sig` and `.att` tags. */
   tagPrefix?: string
 }
 
@@ -27,55 +27,58 @@ export interface SignedContent {
   statement?: Bytes
   /** The blob that holds the statement. */
   blob?: Descriptor
-  /** What a payload calls `optional` and a statement its subject's `annotations`: signed, unlike annotations of a layer. */
+  /**
+   * Signed annotations: `optional` of a simple-signing payload, or `annotations` of a statement's
+   * subject. Never the layer's, which are unsigned.
+   */
   annotations?: Readonly<Record<string, string>>
-  /** The Sigstore bundle it is from, for attestors that are more than a key. */
+  /** The enclosing Sigstore bundle, for attestors that check certificates or logs. */
   bundle?: SignedBundle
-  /** What the layer it is from says beside it, for attestors that are more than a key. */
+  /** The enclosing layer's annotations, for attestors that check certificates or logs. */
   layer?: LayerEvidence
 }
 
 /**
- * What the annotations of a `.sig` or `.att` layer bring along (specs/signatures.md 1.1 and 1.2), as they stand there: nothing of it is
- * parsed, and all of it is anybody's who may push.
+ * The Sigstore annotations that cosign puts on a `.sig` or `.att` layer. They are unparsed and
+ * untrusted: anyone with push access can write them.
  */
 export interface LayerEvidence {
   /** `dev.sigstore.cosign/certificate`: PEM. */
   certificate?: string
   /** `dev.sigstore.cosign/chain`: a PEM bundle. */
   chain?: string
-  /** `dev.sigstore.cosign/bundle`: JSON of the log's promise. */
+  /** `dev.sigstore.cosign/bundle`: JSON of the Rekor entry and its signed entry timestamp. */
   bundle?: string
   /** `dev.sigstore.cosign/rfc3161timestamp`: JSON. */
   timestamp?: string
-  /** What a timestamp has to be over: the signature of a payload, the JSON of an envelope. */
+  /** The bytes that a timestamp must cover: a payload's signature, or an envelope's JSON. */
   stamped: Bytes
 }
 
 /** A Sigstore bundle about an image. */
 export interface SignedBundle extends OpenedBundle {
-  /** What it has to be about: the image's digest for a statement, its manifest for a message signature. */
+  /** The expected artifact: the image's digest for DSSE, its manifest for a message signature. */
   artifact: Artifact
 }
 
-/** A signature found beside an image and not read yet. `Content` is what a check of its kind takes. */
+/** A signature that was discovered but not yet read. `Content` is the input of its check. */
 export interface FoundSignature<Content = SignedContent> {
   /** `sha256:… layer 2`. */
   location: string
-  /** Of another kind than its layout. */
+  /** Overrides the `source` of its layout. */
   source?: Candidate['source']
-  /** Those that this holds, when it turns out to be a list of several; undefined when it is one. Throws as `read` does. */
+  /** The signatures inside, if this is a manifest of several. Throws as `read` does. */
   nested?(): Promise<FoundSignatures<Content> | undefined>
   /**
-   * What was signed, once everything it says has been compared with the image; undefined when this turns out to be
-   * another kind of artifact. Throws AdmissionError; `isContentFault` tells a "no" from "could not tell".
+   * The signed content, after checking that it refers to the image; undefined for another kind of
+   * artifact. Throws AdmissionError; `isContentFault` separates rejected from inconclusive.
    */
   read(): Promise<Content | undefined>
 }
 
-/** What one layout holds for an image. */
+/** The signatures that one layout holds for an image. */
 export interface FoundSignatures<Content = SignedContent> {
   signatures: readonly FoundSignature<Content>[]
-  /** How many more there are beyond the bound, at least. */
+  /** A lower bound on the number left out because of a limit. */
   omitted: number
 }

@@ -40,8 +40,8 @@ export function readDer(bytes: Bytes): readonly DerElement[] | undefined {
 }
 
 /**
- * Where the content of the element at this place starts and ends, or undefined when it is not strict DER. For lists so long that their
- * elements should not all exist at once.
+ * The content range of the element at this offset, or undefined when it is not strict DER. For
+ * scanning lists too long to hold parsed in memory.
  */
 export function locateElement(
   bytes: Bytes,
@@ -89,8 +89,8 @@ export function ecdsaSignatureToRaw(der: Bytes, scalarBytes: number): Bytes | un
 }
 
 /**
- * The DER form of an ECDSA signature given as `r || s`, or undefined unless it is exactly two scalars long. The other way round than
- * `ecdsaSignatureToRaw`: JOSE and COSE write the raw form.
+ * The DER form of an ECDSA signature given as `r || s`, or undefined unless it is exactly two
+ * scalars long. The inverse of `ecdsaSignatureToRaw`: JOSE and COSE write the raw form.
  */
 export function ecdsaSignatureToDer(raw: Bytes, scalarBytes: number): Bytes | undefined {
   if (raw.length !== 2 * scalarBytes) return undefined

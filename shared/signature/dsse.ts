@@ -10,14 +10,15 @@ export const IN_TOTO = 'application/vnd.in-toto+json'
 export interface Envelope {
   /** Decoded once; what is parsed is what was signed. */
   payload: Bytes
-  /** What the signature is over. */
+  /** The signed bytes: the pre-authentication encoding. */
   message: Bytes
   signature: Bytes
 }
 
 /**
- * The parts of a DSSE envelope that carries a payload of this type, an in-toto statement unless said otherwise, of at most `maxBytes`. Throws `SIGNATURE_MALFORMED` unless the payload
- * type is exactly that, the base64 is strict and there is exactly one signature (specs/signatures.md 1.6, 12).
+ * The parts of a DSSE envelope that carries a payload of this type, an in-toto statement by
+ * default, of at most `maxBytes`. Throws `SIGNATURE_MALFORMED` unless the payload type is exactly
+ * that, the base64 is strict and there is exactly one signature.
  */
 export function openEnvelope(
   envelope: JsonValue,
@@ -38,7 +39,7 @@ export function openEnvelope(
   return { payload, message: preAuthenticationEncoding(expected, payload), signature }
 }
 
-/** What a DSSE signature is over (PAE): type and body, each with its length in bytes. */
+/** DSSE's pre-authentication encoding (PAE): type and body, each preceded by its byte length. */
 export function preAuthenticationEncoding(payloadType: string, payload: Uint8Array): Bytes {
   const type = utf8(payloadType)
   return concat(utf8(`DSSEv1 ${type.length} `), type, utf8(` ${payload.length} `), payload)

@@ -2,15 +2,15 @@ import { isJsonObject, type JsonValue } from '../json.ts'
 import { createCosignKeyAttestor } from './attestor.ts'
 import type { Attestor, AttestorDraft } from './types.ts'
 
-/** A text that a draft lacks, and where in the draft it belongs. */
+/** A string to fill into an attestor draft, and its path there. */
 export interface DraftText {
   at: readonly (string | number)[]
   text: string
 }
 
 /**
- * The attestor that a draft describes with these texts in it, checked as one that is written out in a policy. What verifies its kind is
- * loaded for it. Throws what the maker of its kind throws: `KEY_INVALID`, `CONFIG_INVALID`, `POLICY_INVALID`.
+ * Fills the strings into a draft and validates it like an attestor written out in a policy, loading
+ * the code for its kind. Throws `KEY_INVALID`, `CONFIG_INVALID` or `POLICY_INVALID`.
  */
 export async function resolveAttestor(
   draft: AttestorDraft,
@@ -25,7 +25,7 @@ export async function resolveAttestor(
     case 'cosign-key': {
       const { key, ...fields } = filled
       const attestor = await createCosignKeyAttestor({ ...fields, ...key })
-      // Its maker looks at the key only.
+      // `createCosignKeyAttestor` validates only the key.
       if (attestor.trust !== undefined) await (await sigstore()).loadMaterial(attestor)
       return attestor
     }
@@ -41,7 +41,7 @@ function sigstore() {
 }
 
 function withTexts(draft: AttestorDraft, texts: readonly DraftText[]): AttestorDraft {
-  // A draft is JSON, and stays what it is with a text in the place of another or of none.
+  // The casts hold: a draft is JSON, and setting a string field does not change its type.
   const json = draft as unknown as JsonValue
   return texts.reduce(
     (value, { at, text }) => withText(value, at, text),

@@ -11,17 +11,18 @@ const STATEMENT_TYPES: ReadonlySet<string> = new Set([
   'https://in-toto.io/Statement/v1',
 ])
 
-/** An in-toto statement about an image, of one of the wanted types. Nothing about it is verified but what it says. */
+/** An in-toto statement whose subject and predicate type match. Its signature is not verified. */
 export interface Statement {
   predicateType: string
-  /** `annotations` of the subject that is the image, those that are texts. */
+  /** The string-valued `annotations` of the subject that is the image. */
   annotations: Readonly<Record<string, string>>
 }
 
 /**
- * What the statement says of this digest. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID` unless it is an in-toto statement v0.1 or v1 of
- * one of the wanted predicate types and one of its subjects has the digest. Without the predicate type, a provenance or even a failed
- * scan by the same key would count as a signature (specs/signatures.md 1.3).
+ * Parses a statement about this digest. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID` unless it is
+ * an in-toto statement v0.1 or v1 of one of the wanted predicate types and one of its subjects has
+ * the digest. Without the predicate type, a provenance or even a failed scan by the same key would
+ * pass as a signature.
  */
 export function readStatement(
   payload: Bytes,
@@ -48,7 +49,7 @@ export function readStatement(
   return { predicateType, annotations: textsOf(dig(subject, 'annotations')) }
 }
 
-/** A statement that is of none of the wanted types. */
+/** Thrown for a statement whose predicate type was not requested. */
 export class UnwantedPredicate extends AdmissionError {
   readonly predicateType: string
 
@@ -58,7 +59,7 @@ export class UnwantedPredicate extends AdmissionError {
   }
 }
 
-/** The fault of a statement that is of none of the wanted types. */
+/** An `UnwantedPredicate` whose message names the type found and those expected. */
 export function unwantedPredicate(
   found: JsonValue | undefined,
   wanted: readonly string[],
@@ -70,7 +71,10 @@ export function unwantedPredicate(
   return new UnwantedPredicate(named, `an attestation of type ${named}, ${expected}`)
 }
 
-/** The members of an object that are texts; none for what is no object. Keys come from outside, so the record has no prototype. */
+/**
+ * The string members of an object; none for other values. Keys are untrusted, so the record has no
+ * prototype.
+ */
 export function textsOf(value: JsonValue | undefined): Readonly<Record<string, string>> {
   const texts: Record<string, string> = Object.create(null)
   if (!isJsonObject(value)) return texts

@@ -20,16 +20,16 @@ type Draft<A> = A extends Attestor ? Omit<A, 'hash'> : never
 /** The attestors whose signatures cosign makes. */
 export type CosignAttestor = CosignKeyAttestor | CosignKeylessAttestor | CosignCertificateAttestor
 
-/** What every `attestors[].cosign` may have beside its signer (specs/image-validating-policy.md 1.3). */
+/** The fields that all kinds of Kyverno's `attestors[].cosign` share. */
 interface CosignFields {
   name: string
-  /** Each pair has to be among what was signed: `optional` of a payload, `annotations` of a statement's subject. */
+  /** Required signed annotations: in `optional` of a payload, or on a statement's subject. */
   annotations?: Readonly<Record<string, string>>
   /** Where signatures and attestations are, when not beside the image. */
   source?: SignatureSource
-  /** Types of attestations that count as a signature of the image, beside cosign's own. */
+  /** Predicate types accepted as a signature of the image, in addition to cosign's own. */
   predicateTypes?: readonly string[]
-  /** Who has to have witnessed the signature. Undefined: nobody, the signer is enough. */
+  /** Trusted logs and authorities. When undefined, no log entry, SCT or timestamp is required. */
   trust?: SigstoreTrust
   /** SHA-256 hex of everything but the name: part of cache keys. */
   hash: string
@@ -39,15 +39,15 @@ interface CosignFields {
 export interface SignatureSource {
   /** `registry.example.com/signatures`; that of the image when absent. */
   repository?: string
-  /** Stands before `sha256-<hex>.sig`. */
+  /** Prefix of the tag `sha256-<hex>.sig`. */
   tagPrefix?: string
-  /** Logins of the operator's config by name, instead of those of the image. */
+  /** Names of credentials in the operator's config, used instead of the image's. */
   pullSecrets?: readonly string[]
 }
 
 /**
- * `cosign.trustedRoot`, `tuf` and `ctlog` of a policy, resolved to material: nothing of it is fetched when an image is verified. What is
- * given beside the root takes the place of what the root has of that kind.
+ * `cosign.trustedRoot`, `tuf` and `ctlog` of a policy, resolved to keys and certificates so that
+ * verification fetches nothing. Each explicit field replaces that part of the trusted root.
  */
 export interface SigstoreTrust {
   /** JSON of a trusted root. */
@@ -60,13 +60,13 @@ export interface SigstoreTrust {
   ctLogPubKey?: string
   /** Chain of a timestamp authority, a PEM bundle (`ctlog.tsaCertChain`). */
   tsaCertChain?: string
-  /** No log entry is asked for (`ctlog.insecureIgnoreTlog`). */
+  /** No log entry is required (`ctlog.insecureIgnoreTlog`). */
   ignoreTlog?: boolean
-  /** No signed certificate timestamp is asked for (`ctlog.insecureIgnoreSCT`). */
+  /** No signed certificate timestamp is required (`ctlog.insecureIgnoreSCT`). */
   ignoreSct?: boolean
 }
 
-/** `attestors[].cosign.key`: whoever holds the private key. */
+/** `attestors[].cosign.key`: signatures by one key. */
 export interface CosignKeyAttestor extends CosignFields {
   kind: 'cosign-key'
   /** PEM public key, or a reference of a key service: `awskms://`, `hashivault://`. */
@@ -84,13 +84,13 @@ export interface CosignKeylessAttestor extends CosignFields {
 /** `attestors[].cosign.certificate`: the holder of one certificate, or of any that chains to these roots. */
 export interface CosignCertificateAttestor extends CosignFields {
   kind: 'cosign-certificate'
-  /** PEM. Its key is what counts; with a chain, the chain has to be right and valid as well. */
+  /** PEM. Without `chain` only its public key is used; with it, the chain is validated too. */
   certificate?: string
-  /** A PEM bundle. Without a certificate: signatures bring theirs, and it has to chain to this. */
+  /** A PEM bundle. Without `certificate`, the signature's own certificate must chain to it. */
   chain?: string
 }
 
-/** `attestors[].notary`: whoever holds a certificate that chains to one of these, verified strictly. */
+/** `attestors[].notary`: signatures that chain to `certs`, verified at level `strict`. */
 export interface NotaryAttestor {
   kind: 'notary'
   name: string
@@ -98,13 +98,13 @@ export interface NotaryAttestor {
   certs: string
   /** Roots of timestamp authorities, a PEM bundle: with them every signature needs a timestamp. */
   tsaCerts?: string
-  /** Whether OCSP responders and CRLs are asked. Absent: `skip`. */
+  /** Whether OCSP and CRLs are checked. Defaults to `skip`. */
   revocation?: RevocationMode
   /** SHA-256 hex of everything above but the name: part of cache keys. */
   hash: string
 }
 
-/** One signature that was looked at, for people: `countersign verify` prints these. */
+/** One examined signature, as `countersign verify` prints it. */
 export interface Candidate {
   /**
    * `tag` for the `.sig` scheme; found by referrers, `bundle` for a Sigstore bundle, `referrer` for the `.sig` scheme as a referrer and
@@ -116,20 +116,23 @@ export interface Candidate {
   verified: boolean
   /** Which check failed, or which passed last. */
   detail: string
-  /** Every check in the order they were made, for who looks thoroughly: all but the last one passed. */
+  /** The checks in order, in `thorough` mode only. Only the last one can have failed. */
   checks?: readonly CheckStep[]
 }
 
 /** One check of a signature. */
 export interface CheckStep {
-  /** `content`: it is about the image; `signature`: the signer made it; `witnesses`, `annotations`, `kms`, … */
+  /**
+   * `content` (it refers to the image), `signature`, `log`, `time`, `certificate`, `annotations` or
+   * `kms`.
+   */
   check: string
   passed: boolean
   /** What was found, or what was found wrong. */
   detail: string
 }
 
-/** A verdict is a value. `rejected`: we know, no. `inconclusive`: we could not tell. */
+/** The verdict on an image. `rejected` is definite; `inconclusive` means an error prevented one. */
 export type Verification =
   | { status: 'verified'; signer: string; candidates: readonly Candidate[] }
   | { status: 'rejected'; reason: string; candidates: readonly Candidate[] }
@@ -146,38 +149,39 @@ export interface AttestedBlob {
   size: number
 }
 
-/** What an attestor attested, in full. */
+/** The complete payload of a verified attestation. */
 export interface VerifiedPayload {
   /** JSON: the in-toto statement, or the layer of the referrer. */
   bytes: Bytes
-  /** What the bytes were read from: with its digest they can be had again, and nothing else can. */
+  /** The source blob. Its digest allows exactly these bytes to be fetched again. */
   blob: AttestedBlob
 }
 
 /**
- * A verdict is a value. `payload` is what counts where several attestations verify: the last bundle of the listing, else the last layer of
- * the `.att` tag, as upstream has it; of referrers the first.
+ * The verdict on an attestation. When several verify, `payload` is that of the last Sigstore bundle
+ * listed, else of the last `.att` layer, as in Kyverno. For `referrer` attestations it is that of
+ * the first.
  */
 export type AttestationVerification =
   | {
       status: 'verified'
       signer: string
       payload: VerifiedPayload
-      /** Something that might have counted before it could not be read, so that the payload is not surely the right one. */
+      /** Set when an attestation that might supersede `payload` could not be read. */
       unread?: AdmissionError
       candidates: readonly Candidate[]
     }
   | { status: 'rejected'; reason: string; candidates: readonly Candidate[] }
   | { status: 'inconclusive'; error: AdmissionError; candidates: readonly Candidate[] }
 
-/** What a verification runs with. */
+/** The per-request inputs of a verification. */
 export interface VerificationContext {
   cluster: string
   registry: RegistrySession
   signal: AbortSignal
 }
 
-/** The only door into this folder. Never throws: what goes wrong is `inconclusive`. */
+/** Verifies signatures and attestations. Never throws: errors become `inconclusive` verdicts. */
 export interface Verifier {
   verifyImage(
     image: ResolvedImage,
@@ -185,8 +189,8 @@ export interface Verifier {
     context: VerificationContext,
   ): Promise<Verification>
   /**
-   * What an earlier call found out about this digest in this repository, or undefined: also for a reference without a digest, whose
-   * tag may have moved. Asks nobody.
+   * The cached verdict for this repository and digest, without network access. Undefined for a
+   * reference without a digest, whose tag may have moved.
    */
   recall(reference: ImageReference, attestor: Attestor, cluster: string): Verification | undefined
   /** Whether the attestor made an attestation of this type about the image. */
@@ -204,8 +208,8 @@ export interface Verifier {
     cluster: string,
   ): AttestationVerification | undefined
   /**
-   * The payload in a blob that an earlier verification found, had again by its digest. Unlike the others it throws AdmissionError: what the
-   * registry throws, and `SIGNATURE_MALFORMED` when there is none in it.
+   * Fetches the payload of an earlier verification again, by digest. Unlike the other methods it
+   * throws: registry errors, and `SIGNATURE_MALFORMED` when the blob has no payload.
    */
   readPayload(
     reference: ImageReference,
@@ -218,19 +222,19 @@ export interface Verifier {
   readonly kmsCalls: number
 }
 
-/** Whom a policy trusts: an issuer of identity tokens AND a subject, each exact or as a RegExp. */
+/** A trusted keyless identity: an OIDC issuer AND a subject, each exact or as a RegExp. */
 export interface Identity {
-  /** The whole issuer. */
+  /** Matched exactly. */
   issuer?: string
   /** RE2. As in Go and cosign it may match anywhere in the issuer: write `^…$` for all of it. */
   issuerRegExp?: string
-  /** The whole of one of the certificate's names. */
+  /** Matched exactly against each of the certificate's subject alternative names. */
   subject?: string
   /** RE2. As in Go and cosign it may match anywhere in a name: write `^…$` for all of it. */
   subjectRegExp?: string
   /**
-   * Values of Fulcio's certificate extensions, the whole of each, by name (`githubWorkflowRepository`, `sourceRepositoryURI`) or dotted
-   * object identifier (`1.3.6.1.4.1.57264.1.12`).
+   * Exact values of Fulcio's certificate extensions, by name (`githubWorkflowRepository`,
+   * `sourceRepositoryURI`) or dotted object identifier (`1.3.6.1.4.1.57264.1.12`).
    */
   extensions?: Readonly<Record<string, string>>
 }

@@ -6,9 +6,9 @@ import { maxValuesOf } from '../registry/json-object.ts'
 import type { Descriptor } from '../registry/types.ts'
 
 /**
- * Codes that say something about what was published: it is not a valid signature, now or later. Whoever can push to
- * the repository can cause these, so they must never count as an outage. Other bytes than those of a digest are not among them: they
- * come from a registry that is broken or lies, and what was published remains unknown.
+ * Codes that mean the published content is not a valid signature, now or later. Anyone with push
+ * access can cause them, so they must never be treated as an outage. A digest mismatch is not one
+ * of them: it comes from a broken or dishonest registry, and the content remains unknown.
  */
 const CONTENT_FAULTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'SIGNATURE_MALFORMED',
@@ -23,12 +23,12 @@ export function isContentFault(error: AdmissionError): boolean {
   return CONTENT_FAULTS.has(error.code)
 }
 
-/** The fault of content that does not count as a signature of this image. */
+/** The error for content that is not a valid signature of this image. */
 export function malformed(reason: string): AdmissionError {
   return new AdmissionError('SIGNATURE_MALFORMED', reason)
 }
 
-/** The JSON that somebody published. Throws `JSON_INVALID`, also for more values than a document of its length has. */
+/** Parses untrusted JSON. Throws `JSON_INVALID`, also for too many values for its size. */
 export function readJson(bytes: Uint8Array): JsonValue {
   return decodeJson(bytes, { maxValues: maxValuesOf(bytes) })
 }

@@ -6,14 +6,14 @@ import { RegistryFaults } from '#functions/local/registry/faults.ts'
 import type { RecordedRequest } from '#functions/local/registry/server.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
-/** Who may log in at the providers. */
+/** The accounts that the fake providers accept. */
 export interface CloudAccounts {
   aws: SigningCaller
   google: { email: string; keyId: string; publicKey: KeyObject }
   azure: { tenant: string; clientId: string; clientSecret: string }
 }
 
-/** What the providers hand out; the registries behind them have to take it. */
+/** The credentials that the providers issue; test registries must accept them. */
 export interface CloudLogins {
   /** Password of the user `AWS`. */
   ecr: string
@@ -25,12 +25,15 @@ export interface CloudLogins {
   acr: string
 }
 
-/** The endpoints where cloud providers give out logins to registries, on loopback: each checks what it is sent as the real one does. */
+/**
+ * The cloud providers' registry login endpoints on loopback. Each validates requests as the real
+ * one does.
+ */
 export interface CloudEmulator {
   /** `http://127.0.0.1:<port>`. Callers name the endpoint they mean as `x-forwarded-host`. */
   readonly url: string
   readonly logins: CloudLogins
-  /** Tested against `POST oauth2.googleapis.com/token`. */
+  /** Matched against strings such as `POST oauth2.googleapis.com/token`. */
   readonly faults: RegistryFaults
   readonly requests: RecordedRequest[]
   close(): Promise<void>

@@ -5,13 +5,13 @@ import { createDevCertificates } from '#functions/local/tls.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { ClusterStore, hasLabels, identityOf, RESOURCES } from './cluster-store.ts'
 
-/** How an answer of the API server goes wrong. */
+/** A fault to inject into the API server's responses. */
 export type ClusterFault =
-  /** Nobody is told anything until the connection ends. */
+  /** Never responds. */
   | 'silence'
   | 'endless body'
   | 'malformed JSON'
-  /** A page, as a proxy in between would answer. */
+  /** An HTML error page, as a proxy would send. */
   | 'html'
   /** Another object than the one that was asked for. */
   | 'another object'
@@ -19,19 +19,19 @@ export type ClusterFault =
   | 'cut'
   | { status: number }
 
-/** An API server that is read: real HTTPS under a CA of its own, objects in memory, one token. */
+/** A read-only API server: real HTTPS with its own CA, objects in memory, one token. */
 export interface LocalClusterApi {
   /** `https://127.0.0.1:<port>`. */
   url: string
-  /** PEM of its authority. */
+  /** Its CA certificate, PEM. */
   ca: string
   /** The only token it accepts. */
   token: string
   /** Method and path with query of every request, in order. */
   requests: string[]
-  /** By the start of a path: what goes wrong there. */
+  /** Injected faults by path prefix. */
   faults: Map<string, ClusterFault>
-  /** Puts an object there, or in the place of one of the same name. */
+  /** Creates or replaces an object. */
   put(object: JsonObject): void
   remove(object: JsonObject): void
   close(): Promise<void>
@@ -40,7 +40,7 @@ export interface LocalClusterApi {
 const PATH =
   /^(?:\/api\/(?<core>[^/]+)|\/apis\/(?<group>[^/]+\/[^/]+))(?:\/namespaces\/(?<namespace>[^/]+)(?=\/))?(?:\/(?<resource>[^/]+))?(?:\/(?<name>[^/]+))?$/
 
-/** Starts an API server with these objects on a free port of this machine. Namespaces get the label with their name. */
+/** Starts an API server with these objects on a free loopback port. */
 export async function startClusterApi(
   objects: readonly JsonObject[] = [],
 ): Promise<LocalClusterApi> {

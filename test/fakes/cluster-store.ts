@@ -8,7 +8,7 @@ export interface Resource {
   namespaced: boolean
 }
 
-/** Resources by apiVersion and kind: what discovery tells, and which of them are in namespaces. */
+/** The resources that discovery lists. */
 export const RESOURCES: readonly Resource[] = [
   { apiVersion: 'v1', kind: 'Namespace', name: 'namespaces', namespaced: false },
   { apiVersion: 'v1', kind: 'Pod', name: 'pods', namespaced: true },
@@ -32,7 +32,7 @@ export const RESOURCES: readonly Resource[] = [
 export class ClusterStore {
   readonly #objects = new Map<string, JsonObject>()
 
-  /** Puts an object there, or in the place of one of the same name. Namespaces get the label with their name. */
+  /** Creates or replaces an object. Namespaces get the `kubernetes.io/metadata.name` label. */
   put(object: JsonObject): void {
     const { kind, name, metadata } = identityOf(object)
     const own = isJsonObject(metadata.labels) ? metadata.labels : {}
@@ -62,7 +62,7 @@ function keyOf(object: JsonObject): string {
   return JSON.stringify([apiVersion, kind, namespace, name])
 }
 
-/** What an object is known by. */
+/** The fields that identify an object. */
 export function identityOf(object: JsonObject) {
   const metadata: JsonObject = isJsonObject(object.metadata) ? object.metadata : {}
   const { name = '', namespace = '' } = metadata

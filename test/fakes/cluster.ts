@@ -24,9 +24,9 @@ const ENV = { SEAL: Buffer.alloc(32, 7).toString('base64'), KUBERNETES: 'a-token
 export interface ClusterOptions {
   /** Documents of policies and exceptions. */
   files: readonly PolicyFile[]
-  /** Documents of other kinds among them are no fault. */
+  /** Skip documents of other kinds instead of reporting them. */
   ignoreOtherKinds?: true
-  /** Of objects and namespaced documents that name none. */
+  /** The default namespace of objects and namespaced documents. */
   namespace: string
   /** What is in the cluster already. */
   existing?: readonly JsonObject[]
@@ -35,18 +35,18 @@ export interface ClusterOptions {
   /** JSON of the root that stands for Sigstore's public-good instance. */
   trustedRoot?: string
   runtime: Runtime
-  /** Members of the config beside those that every such cluster has. */
+  /** Config fields that extend or override the defaults. */
   config?: object
-  /** Names of the webhooks, as denials have them, and the one policy that they ask about in the place of all. */
+  /** Webhook names as denials show them, and optionally the only policy to evaluate. */
   webhooks?: { mutating?: string; validating?: string; policy?: string }
 }
 
-/** A cluster as its users see it: what they create goes through both functions, and is there afterwards if it was admitted. */
+/** A fake cluster: created objects pass through both functions and are stored if admitted. */
 export interface Cluster {
   create(submission: Submission, webhooks?: ClusterOptions['webhooks']): Promise<Admission>
-  /** Objects that are there, those from the beginning first. */
+  /** The stored objects, `existing` ones first. */
   readonly stored: readonly JsonObject[]
-  /** The reports that the log of the functions amounts to, once they are those that the caller waits for or the log is at its end. */
+  /** Policy reports built from the functions' log, once `areAwaited` holds or the log ends. */
   reports(areAwaited: (reports: JsonObject[]) => boolean): Promise<JsonObject[]>
   close(): Promise<void>
 }
@@ -140,7 +140,7 @@ function reportsIn(lines: readonly string[]): JsonObject[] {
 
 let made: Promise<DevCertificates> | undefined
 
-/** Certificates of this process: making them takes longer than a case. */
+/** Generated once per process, since that takes longer than a test case. */
 function certificates(): Promise<DevCertificates> {
   made ??= createDevCertificates({ hosts: ['127.0.0.1'] })
   return made
@@ -153,7 +153,7 @@ export function inNamespace(object: JsonObject, namespace: string): JsonObject {
   return { ...object, metadata: { ...metadata, namespace: metadata.namespace ?? namespace } }
 }
 
-/** What an API server that holds these objects answers to a GET. */
+/** An API server's response to a GET, given these objects. */
 async function answerAsApiServer(stored: readonly JsonObject[], url: string): Promise<Response> {
   const { pathname, searchParams } = new URL(url)
   const resources = RESOURCES.filter(

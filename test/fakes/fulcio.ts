@@ -4,22 +4,22 @@ import { concat, utf8 } from '#shared/bytes.ts'
 import { type CertificateOptions, extension, type Minted, mint } from '#test/fakes/pki.ts'
 import { ISSUER, type Json, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
 
-/** Certificates of signers under authorities of any shape, seen by any certificate logs, and what is signed with them. */
+/** Fulcio-style certificates with arbitrary CAs and SCTs, and Sigstore bundles signed with them. */
 
-/** A signed certificate timestamp, with every part open to be made wrong. */
+/** A signed certificate timestamp; tests can corrupt every part. */
 export interface SctOptions {
   log: Pair
   /** Milliseconds. */
   time: number
-  /** Of whom the log key is said to be. */
+  /** The claimed log ID. */
   logId?: Uint8Array
   extensions?: Uint8Array
   version?: number
   algorithm?: readonly [number, number]
   hash?: string
-  /** Key of the authority the log has seen. */
+  /** The issuer key in the signed precertificate entry. */
   issuer?: Pair
-  /** What is behind the signature. */
+  /** Trailing bytes after the signature. */
   tail?: Uint8Array
 }
 
@@ -86,7 +86,7 @@ function sctOf(precertificate: Uint8Array, sct: SctOptions, issuer: Minted): Uin
   )
 }
 
-/** A Sigstore whose signers all hold one certificate, of an authority of one's own. */
+/** A Sigstore instance that always signs with the given certificate, from a private CA. */
 export class SignerWorld extends SigstoreWorld {
   readonly signer: Minted
 

@@ -3,7 +3,7 @@ import { type Bytes, concat, toBase64, toBase64Url, utf8 } from '#shared/bytes.t
 import type { Descriptor } from '#shared/registry/types.ts'
 import { type KeySpec, type Minted, signPss } from '#test/fakes/pki.ts'
 
-/** Notary Project envelopes made in the process, with every part open to be made wrong. */
+/** Builds Notary Project envelopes; tests can corrupt every part. */
 
 export const PAYLOAD_TYPE = 'application/vnd.cncf.notary.payload.v1+json'
 
@@ -144,7 +144,7 @@ function cborMap(headers: Headers): Bytes {
   )
 }
 
-/** A value as CBOR; text to be put in as it is comes as a Uint8Array inside `raw`. */
+/** Encodes a header value as CBOR. */
 export function cbor(value: HeaderValue): Bytes {
   if (typeof value === 'number') return value < 0 ? head(1, -1 - value) : head(0, value)
   if (typeof value === 'string') return concat(head(3, utf8(value).length), utf8(value))

@@ -7,7 +7,7 @@ import type { RecordedRequest } from '#functions/local/registry/server.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
 export interface ObjectStoreOptions {
-  /** Whom it lets read; everybody, without a signature, when absent. */
+  /** The credentials that requests must be signed with. When absent, reads are anonymous. */
   reader?: SigningCaller & { region: string }
   /** Epoch milliseconds; the system clock when absent. */
   now?: () => number
@@ -19,11 +19,10 @@ export interface ObjectStoreOptions {
 export interface ObjectStore {
   /** `http://127.0.0.1:<port>`. An object is at `/<bucket>/<key>`. */
   readonly url: string
-  /** Stores an object, in the place of what was there, and gives its ETag. */
+  /** Creates or replaces an object and returns its ETag. */
   put(path: string, content: string | Uint8Array): string
-  /** Takes it away. */
   delete(path: string): void
-  /** Tested against `GET /bucket/key`. */
+  /** Matched against strings such as `GET /bucket/key`. */
   readonly faults: RegistryFaults
   readonly requests: RecordedRequest[]
   close(): Promise<void>
@@ -73,7 +72,7 @@ function reply(
     if (signed.region !== reader.region) return refusal(400, 'AuthorizationHeaderMalformed')
   }
   const object = objects.get(decodeURIComponent(url))
-  // As S3 answers who may read objects and not list them.
+  // S3 answers 403 for a missing key when the caller may not list the bucket.
   if (object === undefined) return refusal(reader === undefined ? 404 : 403, 'NoSuchKey')
   const { content, etag } = object
   if (headers['if-none-match'] === etag) {

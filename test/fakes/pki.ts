@@ -2,7 +2,7 @@ import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 import * as der from '#functions/local/der.ts'
 import type { Bytes } from '#shared/bytes.ts'
 
-/** Certificates made in the process, with every part open to be made wrong. */
+/** Builds X.509 certificates; tests can corrupt every part. */
 
 const GENERATORS = {
   'P-256': () => generateKeyPairSync('ec', { namedCurve: 'P-256' }),
@@ -129,7 +129,7 @@ export interface CertificateOptions {
   pss?: boolean
   /** The algorithm written in place of the right one. */
   writeAlgorithm?: Uint8Array
-  /** The members of TBSCertificate in their order, to be made wrong. */
+  /** Edits the fields of the TBSCertificate before signing. */
   change?: (members: Uint8Array[]) => Uint8Array[]
 }
 
@@ -139,7 +139,7 @@ export const DIGITAL_SIGNATURE = 0
 export const KEY_CERT_SIGN = 5
 export const CRL_SIGN = 6
 
-/** What everything here is valid in. */
+/** The default validity period. */
 export const VALID: readonly [Date, Date] = [
   new Date('2025-01-01T00:00:00Z'),
   new Date('2027-01-01T00:00:00Z'),
@@ -209,7 +209,7 @@ export function extension(id: string, value: Uint8Array, critical = false): Uint
   return der.sequence(der.oid(id), ...(critical ? [der.boolean(true)] : []), der.octets(value))
 }
 
-/** The extensions that say whom to ask about a certificate: AuthorityInfoAccess and CRLDistributionPoints. */
+/** The OCSP and CRL locations, as AuthorityInfoAccess and CRLDistributionPoints extensions. */
 export function askAt({ ocsp = [], crl }: { ocsp?: readonly string[]; crl?: readonly string[] }) {
   const url = (text: string) => der.contextPrimitive(6, Buffer.from(text))
   const responders = ocsp.map((text) => der.sequence(der.oid('1.3.6.1.5.5.7.48.1'), url(text)))

@@ -10,7 +10,7 @@ import { mintEnvelope } from '#test/fakes/notary.ts'
 import type { Minted } from '#test/fakes/pki.ts'
 import type { Registries } from '#test/fakes/registries.ts'
 
-/** What goes with an image. */
+/** An image's architecture, and the signatures and attestations to attach. */
 export interface Material {
   architecture?: string
   /** Notary Project signatures, each by a chain of certificates. */
@@ -26,7 +26,7 @@ export interface Material {
 
 const NOTARY_SIGNATURE = 'application/vnd.cncf.notary.signature'
 
-/** Pushes an image under its own name with everything that goes with it; gives its descriptor. The same name gives the same digest. */
+/** Pushes an image with its attachments and returns its descriptor. The digest is deterministic. */
 export async function publish(
   registries: Registries,
   reference: string,

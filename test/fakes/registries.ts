@@ -1,16 +1,16 @@
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
-/** Registries in this process that answer under the names of others: `ghcr.io` and whatever else an image is called. */
+/** In-process registries that stand in for any host name, such as `ghcr.io`. */
 export interface Registries {
   /** The registry of a host, started when it is first asked for. */
   at(host: string): Promise<LocalRegistry>
-  /** Reaches these registries under their names, and nobody else: a host that nothing was pushed to cannot be reached. */
+  /** Routes requests to these registries by host name. Any other host is unreachable. */
   fetch: FetchPort
   close(): Promise<void>
 }
 
-/** What references call a host and its API is not called. */
+/** Registries whose API host differs from their name in references. */
 const API_HOSTS: Readonly<Record<string, string>> = {
   'docker.io': 'registry-1.docker.io',
   'index.docker.io': 'registry-1.docker.io',

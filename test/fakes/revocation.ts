@@ -13,7 +13,7 @@ import {
   signDer,
 } from '#test/fakes/pki.ts'
 
-/** OCSP responses and CRLs made in the process, with every part open to be made wrong. */
+/** Builds OCSP responses and CRLs; tests can corrupt every part. */
 
 export const OCSP_SIGNING = '1.3.6.1.5.5.7.3.9'
 export const NO_CHECK = extension('1.3.6.1.5.5.7.48.1.5', NULL)
@@ -26,7 +26,7 @@ export const generalizedTime = (at: Date) =>
   der.element(0x18, utf8(`${at.toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`))
 export const invalidityDate = (at: Date) => extension(INVALIDITY_DATE, generalizedTime(at))
 
-/** When answers count by default. */
+/** The default `thisUpdate` and `nextUpdate`. */
 export const CURRENT: readonly [Date, Date] = [
   new Date('2026-05-31T00:00:00Z'),
   new Date('2026-06-08T00:00:00Z'),
@@ -39,7 +39,7 @@ export interface Revoked {
   invalidFrom?: Date
 }
 
-/** A responder's certificate, which the issuer gave it. */
+/** A delegated OCSP responder's certificate. */
 export function mintResponder(issuer: Minted, options: Parameters<typeof mint>[0] = {}): Minted {
   return mint({
     issuer,
@@ -62,19 +62,19 @@ export interface OcspOptions {
   hash?: Hash
   update?: readonly [Date, Date?]
   byKey?: boolean
-  /** Whom the response names as its responder; the signer by default. */
+  /** The certificate that the ResponderID names; the signer by default. */
   named?: Minted
   /** OCSPResponseStatus; a response without anything else when not 0. */
   responseStatus?: number
   responseType?: string
-  /** Extensions of the one response, and of all of it. */
+  /** Extensions of the SingleResponse; `extensions` are those of the whole response. */
   single?: readonly Uint8Array[]
   extensions?: readonly Uint8Array[]
   /** Responses before this one. */
   others?: readonly Uint8Array[]
   touchSignature?: boolean
   signHash?: Hash
-  /** The members of ResponseData in their order, to be made wrong. */
+  /** Edits the fields of ResponseData before signing. */
   change?: (members: Uint8Array[]) => Uint8Array[]
 }
 
@@ -146,7 +146,6 @@ function certStatus(status: 'good' | 'unknown' | Revoked): Uint8Array {
 
 export interface CrlOptions {
   issuer: Minted
-  /** Who is on it. */
   revoked?: readonly (Revoked & { certificate: Minted; extra?: readonly Uint8Array[] })[]
   update?: readonly [Date, Date?]
   /** CRL number, 1 by default; null: none. */
@@ -159,7 +158,7 @@ export interface CrlOptions {
   touchSignature?: boolean
   /** Entries in place of `revoked`, as they are. */
   entries?: Uint8Array
-  /** The members of TBSCertList in their order, to be made wrong. */
+  /** Edits the fields of the TBSCertList before signing. */
   change?: (members: Uint8Array[]) => Uint8Array[]
 }
 

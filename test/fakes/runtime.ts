@@ -13,10 +13,10 @@ import type { Phase } from '#shared/admission/response.ts'
 import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
-/** What functions find around them. */
+/** The environment that the functions run in. */
 export interface Surroundings {
   env: Record<string, string>
-  /** Answers whatever they ask of other hosts. */
+  /** Handles all their outbound requests. */
   fetch: FetchPort
   tls: DevCertificates
 }
@@ -24,7 +24,9 @@ export interface Surroundings {
 /** Both functions, running behind TLS. */
 export interface Functions {
   origins: Readonly<Record<Phase, string>>
-  /** Their log, once it is what the caller waits for or no more can be expected: lines may arrive after answers. */
+  /**
+   * Their log lines, once `isAwaited` holds or no more can come. Lines may lag behind responses.
+   */
   logged(isAwaited: (lines: readonly string[]) => boolean): Promise<readonly string[]>
   close(): Promise<void>
 }
@@ -40,7 +42,7 @@ export interface Runtime {
 export const SOURCES: Runtime = {
   now: () => Date.parse('2026-03-01T12:00:00Z'),
   async start(given, { env, fetch, tls }) {
-    // Through the text that bundles hold.
+    // Round-trip through the serialised form that function bundles embed.
     const deployment = parseDeployment(formatDeployment(given))
     const lines: string[] = []
     const platform: Platform = {

@@ -16,13 +16,13 @@ export const SIGNED_AT = 1_750_000_000
 // biome-ignore lint/suspicious/noExplicitAny: documents that tests change at will
 export type Json = any
 
-/** What may differ between bundles. */
+/** Options for a Sigstore bundle. */
 export interface BundleOptions extends AnyBundle {
   /** Changes the entry's body before the log signs it: an entry that is really in the log, about something else. */
   changeBody?: (body: Json) => void
 }
 
-/** Everybody's keys and the trusted root that names them. */
+/** A local Sigstore instance: its keys and its trusted root. */
 export class SigstoreWorld extends LocalSigstore {
   constructor() {
     super(SIGNED_AT)

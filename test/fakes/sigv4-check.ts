@@ -1,10 +1,10 @@
 import { createHash, createHmac } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 
-/** A request as it came. */
+/** A request as received. */
 export interface SignedRequest {
   method: string
-  /** As the caller knows it. */
+  /** The host name that the caller signed. */
   host: string
   /** Without a query. */
   path: string
@@ -12,17 +12,17 @@ export interface SignedRequest {
   body: string
 }
 
-/** Whom a request has to be signed by. */
+/** The credentials that a request must be signed with. */
 export interface SigningCaller {
   accessKeyId: string
   secretAccessKey: string
   sessionToken?: string
 }
 
-/** Milliseconds between two clocks. */
+/** The allowed clock skew. */
 const SKEW_MS = 300_000
 
-/** The region that a request is signed for, or what AWS would say: it knows nobody of that name, or the signature is not right. */
+/** Verifies a SigV4 signature. Returns its region, or AWS's error for a bad key ID or signature. */
 export function checkSignature(
   { method, host, path, headers, body }: SignedRequest,
   { accessKeyId, secretAccessKey, sessionToken }: SigningCaller,

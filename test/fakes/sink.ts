@@ -9,7 +9,7 @@ export interface Received {
   body: string
 }
 
-/** An HTTP server on loopback that keeps what it gets and answers as told. */
+/** An HTTP server on loopback that records requests and responds with `answer`. */
 export async function startSink(
   answer: (response: http.ServerResponse, received: Received) => void = (response) =>
     response.end(),
@@ -35,7 +35,7 @@ export async function startSink(
   }
 }
 
-/** An event of a pass, changed by `more`. */
+/** A passing policy event, with overrides. */
 export function eventWith(more: Partial<PolicyEvent> = {}): PolicyEvent {
   const uid = more.uid ?? '11111111-2222-3333-4444-555555555555'
   const { policy = 'signed' } = more

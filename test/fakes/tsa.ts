@@ -14,7 +14,7 @@ import {
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
 
-/** RFC 3161 timestamp tokens made in the process, with every part open to be made wrong. */
+/** Options for an RFC 3161 timestamp token; tests can corrupt every part. */
 export interface TokenOptions {
   message: Uint8Array
   /** Signer first. */
@@ -23,7 +23,7 @@ export interface TokenOptions {
   genTime?: string
   /** Members of Accuracy. */
   accuracy?: readonly Uint8Array[]
-  /** Of the authority. */
+  /** The TSA's policy OID. */
   policy?: string
   imprintHash?: Hash
   digestHash?: Hash
@@ -32,12 +32,12 @@ export interface TokenOptions {
   plainRsa?: boolean
   /** The certificate the signed attributes name; the signer by default. */
   named?: Minted
-  /** What follows the fields of TSTInfo that every token has. */
+  /** Optional fields to append to TSTInfo. */
   infoTail?: readonly Uint8Array[]
   infoType?: string
   signedType?: string
   digestOf?: Uint8Array
-  /** The signed attributes, to be made wrong. */
+  /** Edits the signed attributes before signing. */
   attributes?: (attributes: Uint8Array[]) => Uint8Array[]
   /** Certificates inside; the chain without its root by default. */
   certificates?: readonly Minted[]

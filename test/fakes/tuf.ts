@@ -14,9 +14,9 @@ export interface TufKey {
   privateKey: KeyObject
 }
 
-/** What may be published otherwise than it should. */
+/** Overrides for publishing faulty metadata. */
 export interface Publication {
-  /** Ends of roles, RFC 3339. */
+  /** Expiry times by role, RFC 3339. */
   expires?: Partial<Record<TufRole, string>>
   /** Keys that sign a role instead of its own. */
   signedBy?: Partial<Record<TufRole, TufKey>>
@@ -45,8 +45,8 @@ const keyDocument = (hex: string) => ({
 })
 
 /**
- * A TUF repository with consistent snapshots in memory, one key for each role, signed with real keys. Whatever is wrong with a publication
- * was signed like that.
+ * A TUF repository with consistent snapshots in memory, one key for each role, signed with real
+ * keys. Faults are applied before signing.
  */
 export class TufRepository {
   /** Files by their path below the mirror's address. */
@@ -134,7 +134,7 @@ export interface TufMirror {
   readonly url: string
   /** Paths asked for so far. */
   readonly requests: string[]
-  /** How a path is answered otherwise than with its file: an HTTP status, or bytes without an end. */
+  /** Injected faults by path: an HTTP status, or an endless body. */
   readonly faults: Map<string, number | 'endless'>
   close(): Promise<void>
 }

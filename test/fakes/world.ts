@@ -34,7 +34,7 @@ export interface World {
   /** The policies of documents that must load without a fault. */
   load(texts: readonly string[]): Promise<readonly CompiledPolicy[]>
   engine(policies: readonly string[], options?: Partial<EngineOptions>): Promise<Engine>
-  /** As it was when it was made, but for the images: no faults, nothing asked, the clock at its start. */
+  /** Clears faults and recorded requests and resets the clock. Images stay. */
   reset(): void
   close(): Promise<void>
 }
@@ -50,7 +50,7 @@ export interface PushedImage extends SignedImage {
 
 export const START = Date.parse('2026-03-01T12:00:00Z')
 
-/** A KMS that must not be asked. */
+/** A KMS whose every call fails. */
 export const NO_KMS: KmsPort = {
   getPublicKey: () => Promise.reject(new AdmissionError('KMS_UNAVAILABLE', 'no KMS here')),
   verify: () => Promise.reject(new AdmissionError('KMS_UNAVAILABLE', 'no KMS here')),
@@ -91,7 +91,7 @@ export async function createWorld(): Promise<World> {
     },
     load: policiesOf,
     async engine(texts, options = {}) {
-      // One for all requests of an engine, as functions have it: they remember verdicts.
+      // Shared by all requests of an engine, as in a function, so that verdicts are cached.
       const live = {
         registry: createRegistryClient({
           fetch,
@@ -203,7 +203,7 @@ export function said({ allowed, status, warnings }: Decision): string {
   return allowed ? 'admitted' : [status?.message, ...warnings].join(' | ')
 }
 
-/** Mutate, then validate what came out of it; `between` is what somebody did in the meantime. */
+/** Runs mutate, then validate on the result. `between` changes the object between the phases. */
 export async function admit(
   engine: Engine,
   object: JsonObject,

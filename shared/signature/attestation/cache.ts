@@ -2,7 +2,7 @@ import { Cache } from '../../cache.ts'
 import { MAX_CACHE_ENTRIES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits.ts'
 import type { AttestationVerification } from '../types.ts'
 
-/** Settled verdicts of one isolate with their payloads, `maxBytes` of them together: the oldest payloads go first. */
+/** An isolate's cached attestation verdicts. Past `maxBytes` of payloads the oldest are evicted. */
 export class AttestationCache {
   readonly #verdicts = new Cache<AttestationVerification>()
   /** Bytes of the payloads by key, oldest first. */
@@ -18,7 +18,10 @@ export class AttestationCache {
     return this.#verdicts.get(key, now)
   }
 
-  /** Keeps a verdict until `expiresAt` (epoch milliseconds), unless its payload alone is more than a quarter of what may be kept. */
+  /**
+   * Caches a verdict until `expiresAt` (epoch milliseconds), unless its payload exceeds a quarter
+   * of the capacity.
+   */
   set(key: string, verdict: AttestationVerification, expiresAt: number): void {
     this.#forget(key)
     const size = verdict.status === 'verified' ? verdict.payload.bytes.length : 0
@@ -28,7 +31,7 @@ export class AttestationCache {
     this.#sizes.set(key, size)
     this.#bytes += size
     for (const oldest of this.#sizes.keys()) {
-      // A verdict that ended is forgotten without its size.
+      // An expired verdict leaves its entry in `#sizes`, so the number of those is bounded too.
       if (this.#bytes <= this.#maxBytes && this.#sizes.size <= MAX_CACHE_ENTRIES) break
       this.#forget(oldest)
     }

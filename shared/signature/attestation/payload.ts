@@ -4,8 +4,8 @@ import type { Attestation } from '../types.ts'
 import { dig, readJson } from '../untrusted.ts'
 
 /**
- * What a blob attests: the layer of a referrer as it is, else the statement in its envelope, which may stand in a bundle. Says nothing
- * about who made it. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`.
+ * The attestation payload in a blob: a referrer's layer as it is, or the statement in a DSSE
+ * envelope or Sigstore bundle. Verifies nothing. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`.
  */
 export function payloadIn(blob: Bytes, attestation: Attestation): Bytes {
   if ('referrer' in attestation) return blob

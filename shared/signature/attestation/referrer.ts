@@ -12,16 +12,15 @@ import { conclude } from './verdict.ts'
 /** What some registries put for `artifactType` when the writer gave none. */
 const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
 
-/** What looking for referrers takes. */
 export interface ReferrerSources {
   registry: RegistrySession
   /** Epoch milliseconds. */
   now: number
-  /** Whom attestors ask that look up revocation. */
+  /** Needed by attestors that check revocation. */
   revocation: RevocationLoader | undefined
 }
 
-/** A referrer of the image: what a signature has to be about, and the one blob it has. */
+/** A referrer of the image: its manifest, which must be signed, and its only layer. */
 interface Referrer {
   rank: number
   artifact: Descriptor
@@ -29,9 +28,9 @@ interface Referrer {
 }
 
 /**
- * Whether one of the image's referrers of this artifact type has a Notary Project signature of its own that the attestor makes
- * (image-validating-policy.md 4.8). The first of the listing that has one counts. Upstream's `extractPayload` takes any referrer of the
- * type where none is verified; here the payload of one that is not verified is never even read.
+ * Verifies that a referrer of this artifact type has its own Notary Project signature by the
+ * attestor. The first listed one that verifies supplies the payload. Kyverno's `extractPayload`
+ * falls back to any referrer of the type; here an unverified payload is never read.
  */
 export async function examineReferrers(
   subject: Subject,
@@ -76,7 +75,7 @@ async function findReferrers(
 ): Promise<FoundSignatures<Referrer>> {
   const { descriptors, omitted } = await registry.referrers(subject.repository, subject.digest)
   const hinted = [artifactType, EMPTY_TYPE, '']
-  // The hint of a listing is often wrong about a type that is not there, never about one that is.
+  // A listing often omits the type, but a type that it does state is reliable.
   const maybe = descriptors.filter(
     ({ artifactType: hint = '' }) => hinted.includes(hint) || !others.add(quote(hint)),
   )
@@ -106,12 +105,12 @@ async function findReferrers(
   return { signatures, omitted }
 }
 
-/** What the signatures of one referrer say about it. Throws when they could not be read. */
+/** The verdict on one referrer from its signatures. Throws when they could not be read. */
 function toChecked(found: Awaited<ReturnType<typeof examineLayout>>): SignatureVerdict {
   const { signer, candidates, fault, omitted } = found
   const details = candidates.map(({ detail }) => detail)
   if (signer !== undefined) return { kind: 'yes', signer, detail: details.at(-1) ?? '' }
-  // It says nothing about the other referrers, so they are looked at as well.
+  // Thrown instead of returned, so that the other referrers are still examined.
   if (fault !== undefined) throw fault
   if (omitted > 0) {
     const error = new AdmissionError('REGISTRY_TOO_LARGE', 'more signatures than are looked at')

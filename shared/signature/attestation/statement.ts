@@ -9,22 +9,21 @@ import { UnwantedPredicate } from '../statement.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
 import { conclude, type Examined } from './verdict.ts'
 
-/** What looking for statements takes. */
 export interface StatementSources {
   registry: RegistrySession
   check: SignatureCheck
 }
 
-/** A statement and its place among those of its layout, the one that counts most first. */
+/** A statement and its precedence within its layout; rank 0 wins. */
 interface Ranked {
   rank: number
   content: SignedContent
 }
 
 /**
- * Whether one of the image's in-toto statements of this predicate type is by the attestor: bundles among its referrers and layers of its
- * `.att` tag (specs/signatures.md 1.2 and 1.3). Of several the one that was published last counts, as far as the layouts tell, so each is
- * read from its end; a statement of another type is passed over.
+ * Verifies that the attestor signed an in-toto statement of this predicate type, in a Sigstore
+ * bundle among the image's referrers or a layer of its `.att` tag. The newest one wins, as far as
+ * order shows age, so both layouts are read backwards. Other types are skipped.
  */
 export async function examineStatements(
   subject: Subject,
@@ -73,7 +72,7 @@ async function examineNewestFirst(
   }
   const result = await examineLayout(layout, false)
   const payload = payloads.get(Math.min(...payloads.keys()))
-  // A listing may go on after its bound; of layers the first are left out.
+  // Truncation drops the newest entries of a referrers list, but the oldest layers of a tag.
   return { result, payload, isOpenEnded: place.source === 'bundle' }
 }
 
@@ -83,7 +82,7 @@ function ranked(found: FoundSignature, rank: number, others: Set<string>): Found
     async read() {
       try {
         const content = await found.read()
-        // A signature of the manifest itself may be of a wanted type, but states nothing.
+        // A message signature over the manifest may match a wanted type, but has no statement.
         return content?.statement && { rank, content }
       } catch (thrown) {
         if (!(thrown instanceof UnwantedPredicate)) throw thrown

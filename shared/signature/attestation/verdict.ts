@@ -3,15 +3,15 @@ import type { Subject } from '../content.ts'
 import type { LayoutResult } from '../layouts/examine.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
 
-/** What came of one place where attestations may be; the payload is that of the first which verified. */
+/** The result of one layout, with the payload of its highest-ranked verified attestation. */
 export interface Examined {
   result: LayoutResult
   payload: VerifiedPayload | undefined
-  /** True where those beyond the bound would have counted before these. */
+  /** True when attestations omitted by a limit would have taken precedence. */
   isOpenEnded: boolean
 }
 
-/** What was looked for, for the reason of a rejection. */
+/** The requested attestation, for the rejection message. */
 export interface Wanted {
   subject: Subject
   /** `predicate type https://…`. */
@@ -20,11 +20,11 @@ export interface Wanted {
   others: ReadonlySet<string>
 }
 
-/** Types that a reason names, and candidates. */
+/** How many other types, and how many candidates, a rejection message lists. */
 const MAX_NAMED = 10
 const MAX_SHOWN = 3
 
-/** The verdict over all places, in the order in which their payloads count. */
+/** The verdict over all layouts, which are given in order of precedence. */
 export function conclude(examined: readonly Examined[], wanted: Wanted): AttestationVerification {
   const candidates = examined.flatMap(({ result }) => result.candidates)
   let unread: AdmissionError | undefined
@@ -40,7 +40,10 @@ export function conclude(examined: readonly Examined[], wanted: Wanted): Attesta
     : { status: 'inconclusive', error: unread, candidates }
 }
 
-/** One of those that were not looked at may be what is asked for, and anybody who may push can put others before it. */
+/**
+ * The error for a truncated search. Anyone with push access can push a valid attestation past the
+ * limit, so this is not a rejection.
+ */
 function beyond({ omitted, candidates }: LayoutResult, wanted: Wanted): AdmissionError | undefined {
   if (omitted === 0) return undefined
   const reason = `${explain(candidates, wanted)}; at least ${omitted} beyond the bound were not looked at`

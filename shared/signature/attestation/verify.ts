@@ -20,23 +20,23 @@ import type {
 } from '../types.ts'
 import { AttestationCache } from './cache.ts'
 
-/** The part of the door that is about attestations. */
+/** The attestation methods of `Verifier`. */
 export type AttestationVerifier = Pick<
   Verifier,
   'verifyAttestation' | 'recallAttestation' | 'readPayload'
 >
 
-/** Where keys, trust and what is known about revocation come from. */
+/** Sources of keys, trust and revocation status. */
 type Sources = Omit<KeySources, 'signal'> & { revocation: RevocationLoader | undefined }
 
-/** What upstream says of the two pairings it has no verification for (image-validating-policy.md 2.5). */
+/** Kyverno's messages for the two unsupported pairs of attestor and attestation kind. */
 export const NOTARY_NEEDS_REFERRER =
   'notary verifier only supports oci 1.1 referrers as attestations'
 const COSIGN_NEEDS_IN_TOTO = 'cosign verifier only supports intoto referrers as attestations'
 
 /**
- * Who attested what about an image. Verdicts with their payloads are kept as those about signatures are; how to look for attestations is
- * loaded when a policy asks for the first.
+ * Verifies attestations and caches the verdicts with their payloads. The code that finds
+ * attestations is loaded on first use.
  */
 export function attestationVerifier(sources: Sources): AttestationVerifier {
   const { now } = sources
@@ -69,7 +69,6 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
   }
 }
 
-/** What a verdict is kept under. */
 function idOf(
   { host, repository }: Repository,
   digest: string,
@@ -82,8 +81,8 @@ function idOf(
 }
 
 /**
- * Yes for long, no for a moment because an attestation may be pushed next, "could not tell" not at all; nor a yes whose payload is not
- * surely the right one.
+ * Caches a success for long and a rejection briefly, since an attestation may be pushed next.
+ * Inconclusive verdicts are not cached, nor is a success whose payload may be superseded.
  */
 function keep(
   verdicts: AttestationCache,

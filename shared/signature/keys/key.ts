@@ -4,7 +4,7 @@ import { MAX_RSA_BITS, MAX_SIGNATURE_BYTES, MIN_RSA_BITS } from '../../limits.ts
 import { ecdsaSignatureToRaw, positiveInteger, readDer, readOnly, TAG } from '../der.ts'
 import type { HashAlgorithm } from '../types.ts'
 
-/** How a signature is made; the words are those of KMS signing algorithms. */
+/** A signature scheme, named as in AWS KMS signing algorithms. */
 export type Scheme = 'ECDSA' | 'RSASSA_PKCS1_V1_5' | 'RSASSA_PSS' | 'ED25519'
 
 /** The scheme and hash a signature verified under; Ed25519 has its hash built in. */
@@ -22,9 +22,9 @@ export interface VerifyingKey {
   /** The SubjectPublicKeyInfo, DER. */
   readonly spki: Bytes
   /**
-   * The algorithm the signature verifies under, or undefined when it does not. With `hashAlgorithm` only that hash is
-   * tried; without it the key's default and then SHA-256, because cosign 2 signs with SHA-256 whatever the curve while
-   * cosign 3 and KMS follow the curve (specs/signatures.md 1.6, 18). Never throws.
+   * The algorithm the signature verifies under, or undefined when it does not. With `hashAlgorithm`
+   * only that hash is tried; without it the key's default and then SHA-256, because cosign 2 signs
+   * with SHA-256 whatever the curve while cosign 3 and KMS follow the curve. Never throws.
    */
   verify(
     message: Bytes,
@@ -40,7 +40,6 @@ export const HASHES: Readonly<Record<HashAlgorithm, { name: string; bytes: numbe
   sha512: { name: 'SHA-512', bytes: 64 },
 }
 
-/** The hash of bytes. */
 export async function digestOf(hash: HashAlgorithm, bytes: Bytes): Promise<Bytes> {
   return new Uint8Array(await crypto.subtle.digest(HASHES[hash].name, bytes))
 }
@@ -62,7 +61,7 @@ const EC_PUBLIC_KEY = '2a8648ce3d0201'
 const RSA_ENCRYPTION = '2a864886f70d010101'
 const ED25519 = '2b6570'
 
-/** Algorithms and curves people bring that are refused, by name. */
+/** Names of common unsupported algorithms and curves, for the error message. */
 const REFUSED: Readonly<Record<string, string>> = {
   '2b8104000a': 'ECDSA secp256k1',
   '2b81040021': 'ECDSA P-224',
@@ -76,13 +75,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   '608648016503040313': 'ML-DSA-87',
 }
 
-/** How one kind of key is imported and asked; everything that depends on the algorithm is in here. */
+/** The algorithm-specific parts of importing a key and verifying with it. */
 interface Method {
   name: string
   scheme: Scheme
   /** Tried in this order when the policy names no hash. Empty: the algorithm has its own. */
   hashes: readonly HashAlgorithm[]
-  /** The key as importKey takes it without parsing, which is faster; undefined: it takes the SubjectPublicKeyInfo. */
+  /** The key in `raw` format, which imports faster. When undefined, the SPKI is imported. */
   raw?: Bytes
   /** Parameters for importKey; they differ by hash only for RSA. */
   importAs(hash: HashAlgorithm): Parameters<SubtleCrypto['importKey']>[2]
@@ -135,7 +134,7 @@ async function importAll(
     crypto.subtle.importKey(format, raw, method.importAs(hash), false, ['verify'])
   try {
     const sha256 = await importFor('sha256')
-    // Only RSA keys are imported for a hash.
+    // Only RSA keys are bound to a hash on import.
     if (!method.scheme.startsWith('RSA')) return { sha256, sha384: sha256, sha512: sha256 }
     const [sha384, sha512] = await Promise.all([importFor('sha384'), importFor('sha512')])
     return { sha256, sha384, sha512 }
@@ -153,7 +152,7 @@ async function verifyWith(
   try {
     return await crypto.subtle.verify(algorithm, key, signature, message)
   } catch {
-    // Platforms disagree on whether a signature of the wrong length is false or an exception; it is a "no".
+    // Some platforms throw for a signature of the wrong length where others return false.
     return false
   }
 }

@@ -9,7 +9,7 @@ const RSA = ['RSASSA_PKCS1_V1_5', 'RSASSA_PSS'].flatMap((scheme) =>
   ['256', '384', '512'].map((bits) => `${scheme}_SHA_${bits}`),
 )
 
-/** Key specs of KMS, the key each must turn out to be, and what it can sign with. A spec that is not here cannot be used. */
+/** Supported KMS key specs, each with its expected key type and signing algorithms. */
 const KEY_SPECS: Readonly<Record<string, { name: string; algorithms: readonly string[] }>> = {
   ECC_NIST_P256: { name: 'ECDSA P-256', algorithms: ['ECDSA_SHA_256'] },
   ECC_NIST_P384: { name: 'ECDSA P-384', algorithms: ['ECDSA_SHA_384'] },
@@ -32,7 +32,7 @@ export async function fetchAwsKey(
   }
 }
 
-/** What KMS is sent: the digest, but for Ed25519 the message, as KMS signs that itself. */
+/** The Verify request: the digest or, for Ed25519, the whole message. */
 async function toVerification(
   { message, signature, algorithm: { scheme, hash } }: ConfirmCall,
   { keyId }: KmsKey,

@@ -3,28 +3,29 @@ import { MAX_KMS_REFERENCE_CHARS } from '../../limits.ts'
 import type { KmsKey, VaultKey } from '../../ports.ts'
 import { pathRefusal, schemeRefusal } from './kms-schemes.ts'
 
-/** An `awskms://[ENDPOINT]/[ID|ALIAS|ARN]` reference taken apart (specs/signatures.md 4.2). */
+/** A parsed `awskms://[ENDPOINT]/[ID|ALIAS|ARN]` reference, in cosign's syntax. */
 export interface KmsReference {
   /** `host[:port]`, lower case, without the default port 443. */
   endpoint?: string
   /** Key id, `alias/…`, key ARN or alias ARN. */
   keyId: string
-  /** Only an ARN says it. */
+  /** Set for ARNs only. */
   region?: string
 }
 
-/** A `hashivault://NAME` or `openbao://NAME` reference: where Vault is, only the operator says. */
+/** A `hashivault://NAME` or `openbao://NAME` reference. Vault's address is in the config. */
 export interface VaultReference {
   vaultKey: string
 }
 
-/** What the operator decides about key services. */
+/** The operator's settings for key services. */
 export interface KmsSettings {
   /** Region of ids and aliases. */
   region?: string
   /**
-   * Where ARNs of multi-region keys (`key/mrk-…`) are asked for, whatever region they name: every replica has the same key. Only in the
-   * same partition, and not for references that name an endpoint.
+   * The region in which multi-region keys (`key/mrk-…`) are fetched, whatever their ARN says: every
+   * replica has the same key. Only in the same partition, and not for references that name an
+   * endpoint.
    */
   preferRegion?: string
   /** Origins such as `https://kms.internal:4566`; plain http only on the loopback interface. */
@@ -33,7 +34,7 @@ export interface KmsSettings {
   vault?: VaultSettings
 }
 
-/** The transit engine that references mean. */
+/** The transit engine that Vault references resolve against. */
 export interface VaultSettings {
   /** Origin such as `https://vault.example.com:8200`; plain http only on the loopback interface. */
   address: string
@@ -49,7 +50,7 @@ const RESOURCE = new RegExp(`^(?:${KEY_ID}|${ALIAS})$`)
 const ARN = new RegExp(`^arn:aws(?:-[a-z]+)*:kms:(${REGION}):[0-9]{12}:(?:key/${KEY_ID}|${ALIAS})$`)
 const REGION_ONLY = new RegExp(`^${REGION}$`)
 const MULTI_REGION_ARN = new RegExp(`^(arn:aws(?:-[a-z]+)*:kms:)${REGION}(:[0-9]{12}:key/mrk-.*)$`)
-/** What cosign, and Vault itself, take for the name of a transit key. */
+/** The transit key names that cosign and Vault accept. */
 const VAULT_NAME = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_])?$/
 const VAULT_SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9_.-]+'
 const VAULT_PATH = new RegExp(`^${VAULT_SEGMENT}(?:/${VAULT_SEGMENT})*$`)
@@ -116,7 +117,7 @@ export function resolveKeyReference(text: string, settings: KmsSettings): KmsKey
     : resolveAwsKey(text, reference, settings)
 }
 
-/** The same for what only AWS KMS can do: a `hashivault://` reference is `KMS_REFERENCE_INVALID` too. */
+/** Like `resolveKeyReference`, for AWS KMS only: a Vault reference is `KMS_REFERENCE_INVALID`. */
 export function resolveKmsKey(text: string, settings: KmsSettings): KmsKey {
   const reference = parseKmsReference(text)
   if ('vaultKey' in reference) throw invalid(text, 'expected a key in AWS KMS')
@@ -161,7 +162,7 @@ function localReplica(key: KmsKey, preferRegion: string | undefined): KmsKey {
   return { keyId: `${before}${preferRegion}${after}`, region: preferRegion }
 }
 
-/** What the names of all regions of a partition begin with; nothing for the public one. */
+/** The region prefix that identifies an AWS partition; empty for the commercial one. */
 function partitionOf(region: string): string {
   return /^(?:cn|us-gov|us-iso[a-z]?|eu-iso[a-z]|eusc)-/.exec(region)?.[0] ?? ''
 }

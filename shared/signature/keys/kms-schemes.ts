@@ -1,4 +1,4 @@
-/** What to do with the key instead of naming it by this scheme. */
+/** Why each of these key reference schemes is unsupported. */
 const REFUSALS: Readonly<Record<string, string>> = {
   gcpkms: 'keys in Google Cloud KMS are not supported yet',
   azurekms: 'keys in Azure Key Vault are not supported yet',
@@ -19,7 +19,7 @@ export function schemeRefusal(scheme: string): string | undefined {
   return Object.hasOwn(REFUSALS, name) ? `${REFUSALS[name]}; ${ADVICE}` : undefined
 }
 
-/** The same for text that is no reference but the path of a file. */
+/** Like `schemeRefusal`, for a file path given in place of a reference. */
 export function pathRefusal(text: string): string | undefined {
   const isPath = /^(?:\.{0,2}\/|~\/|[A-Za-z]:[\\/])|\.(?:pub|pem|key|crt|der)$/.test(text)
   return isPath ? `it is the path of a file, and ${REFUSALS.file}; ${ADVICE}` : undefined

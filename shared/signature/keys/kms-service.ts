@@ -8,9 +8,9 @@ export interface ConfirmCall {
   algorithm: SignatureAlgorithm
 }
 
-/** A key as its service keeps it. */
+/** A handle to a key in AWS KMS or Vault. */
 export interface ServiceKey {
-  /** What it is kept under in memory: the service and everything that says which key it is. */
+  /** The cache key: the service and everything that identifies the key in it. */
   id: string
   /** For messages. */
   name: string
@@ -18,9 +18,12 @@ export interface ServiceKey {
   fetch(signal: AbortSignal): Promise<FetchedKey>
 }
 
-/** The public half, and the way to have the service itself verify. */
+/** A public key, and a call that has its service verify a signature. */
 export interface FetchedKey {
   key: VerifyingKey
-  /** True when the service says the signature is right. Throws as `fetch` does, and `CONFIG_INVALID` for what it cannot be asked. */
+  /**
+   * Verifies remotely. Throws as `fetch` does, and `CONFIG_INVALID` for input that the service
+   * cannot take.
+   */
   verify(call: ConfirmCall, signal: AbortSignal): Promise<boolean>
 }

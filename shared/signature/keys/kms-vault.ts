@@ -5,7 +5,7 @@ import { digestOf, importVerifyingKey, type VerifyingKey } from './key.ts'
 import type { ConfirmCall, FetchedKey } from './kms-service.ts'
 import { publicKeyFromPem } from './pem.ts'
 
-/** Types of transit keys that sign, and the key each must turn out to be. */
+/** Transit key types that can sign, each with its expected `VerifyingKey.name`. */
 const TYPES: Readonly<Record<string, string>> = {
   'ecdsa-p256': 'ECDSA P-256',
   'ecdsa-p384': 'ECDSA P-384',
@@ -16,12 +16,12 @@ const TYPES: Readonly<Record<string, string>> = {
   'rsa-4096': 'RSA 4096',
 }
 
-/** What stands before the 32 bytes of an Ed25519 key in a SubjectPublicKeyInfo (RFC 8410). */
+/** The DER prefix before the 32 bytes of an Ed25519 key in a SubjectPublicKeyInfo (RFC 8410). */
 const ED25519_PREFIX = '302a300506032b6570032100'
 
 /**
- * The latest version of a transit key, the only one that cosign verifies with: after a rotation what an older one signed does
- * not count. Throws as `ServiceKey.fetch` does.
+ * The latest version of a transit key, the only one that cosign verifies with: after a rotation
+ * signatures by older versions no longer verify. Throws as `ServiceKey.fetch` does.
  */
 export async function fetchVaultKey(
   target: VaultKey,
@@ -72,8 +72,9 @@ function ed25519Spki(publicKey: string, target: VaultKey): Bytes {
 }
 
 /**
- * The key, but unable to tell about one kind of signature: cosign has Vault sign the SHA-256 digest with Ed25519, as if that were the
- * message. It is the holder's, so it is no "no"; but whoever gets 32 bytes of his own signed would have such a signature too.
+ * Wraps an Ed25519 key to throw `POLICY_UNSUPPORTED` for a signature over the message's SHA-256
+ * digest, which is what cosign has Vault sign. The key did make it, so it is not rejected. Nor is
+ * it accepted: anyone who can get 32 chosen bytes signed could produce one.
  */
 function notOfDigest(key: VerifyingKey, { name }: VaultKey): VerifyingKey {
   return {

@@ -19,9 +19,9 @@ export interface KmsKeys {
    */
   publicKey(reference: string, signal: AbortSignal): Promise<VerifyingKey>
   /**
-   * True when the key service itself agrees that a signature that verified here is right; true at once unless the operator set
-   * `verifyRemotely`. A disabled key is `KMS_REFUSED` and its public key forgotten, so disabling revokes, once verdicts already
-   * in memory (`FACT_TTL_MS`) have run out.
+   * Has the key service confirm a signature that verified locally; always true unless
+   * `verifyRemotely` is set. A disabled key throws `KMS_REFUSED` and is evicted, so disabling
+   * revokes it once cached verdicts expire (`FACT_TTL_MS`).
    */
   confirm(reference: string, call: ConfirmCall, signal: AbortSignal): Promise<boolean>
   /** KMS requests made so far. */
@@ -34,7 +34,10 @@ export interface KmsKeysOptions extends KmsSettings {
   vaultPort?: VaultPort
   /** Epoch milliseconds. */
   now: () => number
-  /** Ask the service about every signature that verifies locally: revocation by disabling, and a record in its audit trail. */
+  /**
+   * Confirm every valid signature with the service, so that disabling a key revokes it and the
+   * audit trail records each use.
+   */
   verifyRemotely?: boolean
 }
 
@@ -43,9 +46,9 @@ type Entry =
   | { kind: 'refused'; error: AdmissionError }
 
 /**
- * Keys by reference with the caching rules of specs/signatures.md 4.1: a key for five minutes, a refusal for half a
- * minute, and a key past its time only while its service throttles or does not answer, never once that refuses it. Throws
- * `CONFIG_INVALID` when the settings are wrong.
+ * Fetches and caches public keys: a key for five minutes, a refusal for half a minute. A stale key
+ * is used only while its service is throttling or unreachable, never after a refusal. Throws
+ * `CONFIG_INVALID` for invalid settings.
  */
 export function createKmsKeys(options: KmsKeysOptions): KmsKeys {
   checkKmsSettings(options)
@@ -55,7 +58,7 @@ export function createKmsKeys(options: KmsKeysOptions): KmsKeys {
 class CachedKmsKeys implements KmsKeys {
   readonly #options: KmsKeysOptions
   readonly #cache = new Cache<Entry>()
-  /** Calls under way by the signal of the request that made them: one request asks once, and never waits for another. */
+  /** In-flight fetches by request signal: shared within a request, never across requests. */
   readonly #underWay = new WeakMap<AbortSignal, Map<string, Promise<FetchedKey>>>()
   #calls = 0
 
@@ -94,7 +97,7 @@ class CachedKmsKeys implements KmsKeys {
       id: JSON.stringify(['awskms', region, endpoint, keyId]),
       name: `KMS key ${keyId}`,
       fetch: async (signal) => {
-        // Of the services, a function loads those that its policies name.
+        // Loaded on first use, so a function pays only for the services that its policies name.
         const { fetchAwsKey } = await import('./kms-aws.ts')
         return fetchAwsKey(target, this.#options.port, signal)
       },
@@ -155,7 +158,10 @@ class CachedKmsKeys implements KmsKeys {
     }
   }
 
-  /** What was thrown, as an error. A refusal takes the place of the key: it must not serve again when the service is down next. */
+  /**
+   * Converts to an AdmissionError. A refusal replaces the cached key, so that the key is not served
+   * stale in a later outage.
+   */
   #noteRefusal(at: ServiceKey, thrown: unknown): AdmissionError {
     const error = toAdmissionError(thrown, at.name)
     if (error.code === 'KMS_REFUSED' || error.code === 'KEY_INVALID') {

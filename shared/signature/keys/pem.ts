@@ -22,7 +22,7 @@ export function publicKeyFromPem(text: string): Bytes {
     throw invalid(`${text.length} characters, at most ${MAX_KEY_CHARS} are read`)
   }
   const blocks = [...text.matchAll(BLOCK)]
-  // Reported before anything else: whoever pasted one has to know.
+  // Reported first: a user who pasted a private key needs to know.
   const unfit = blocks.find(([, label]) => label !== 'PUBLIC KEY')
   if (unfit !== undefined) throw invalid(adviceFor(unfit[1] ?? ''))
   if (blocks.length > 1)

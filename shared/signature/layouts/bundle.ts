@@ -40,14 +40,14 @@ const MESSAGE_DIGESTS: Readonly<Record<string, HashAlgorithm>> = {
 
 /** base64 of the longest digest, SHA-512. */
 const MAX_DIGEST_CHARS = 88
-/** What the writer says a bundle's statement is: lets large attestations stay where they are. */
+/** The publisher's hint at the predicate type. It saves downloading unwanted large attestations. */
 const PREDICATE_ANNOTATION = 'dev.sigstore.bundle.predicateType'
 
 /**
- * The referrers of an image that may be Sigstore bundles (specs/signatures.md 1.3 and 1.4). A descriptor's
- * `artifactType` is a hint that registries fill in wrongly: only those that surely are something else are left out
- * here, and the manifest decides about the rest. `wanted` are the predicate types of the statements that count: those of a signature
- * unless attestations are looked for. Where a signature is, cosign's experimental ones by OCI 1.1 are among them.
+ * The referrers of an image that may be Sigstore bundles. Registries often get a descriptor's
+ * `artifactType` wrong, so only clear mismatches are dropped and the manifest decides the rest.
+ * `wanted` lists the accepted predicate types. A search for signatures also finds cosign's
+ * experimental OCI 1.1 signatures.
  */
 export async function findBundles(
   subject: Subject,
@@ -68,7 +68,10 @@ export async function findBundles(
   return { signatures, omitted }
 }
 
-/** The signatures in a referrer of the `.sig` scheme; undefined for any other. What lists it is asked once, whoever asks. */
+/**
+ * The signatures in an OCI 1.1 signature referrer; undefined for other referrers. The session
+ * memoises the manifest, so `readReferrer` does not fetch it again.
+ */
 async function readPayloads(
   { digest, artifactType = '' }: Descriptor,
   subject: Subject,
@@ -82,9 +85,10 @@ async function readPayloads(
 }
 
 /**
- * The signed content of a bundle, compared with the image. `manifest` gives the image's manifest bytes, which is what
- * a message-signature bundle signs. Verification material (certificate, key hint, log entries) is not read here: a key
- * comes from the policy only, and for identities the bundle is handed on. Throws AdmissionError, mostly `SIGNATURE_MALFORMED`.
+ * The signed content of a Sigstore bundle, compared with the image. `manifest` gives the image's
+ * manifest bytes, which is what a message-signature bundle signs. Its `verificationMaterial`
+ * (certificate, key hint, log entries) is not read here: a key comes from the policy only, and for
+ * identities the bundle is handed on. Throws AdmissionError, mostly `SIGNATURE_MALFORMED`.
  */
 export async function readBundle(
   bytes: Bytes,
@@ -115,7 +119,7 @@ export async function readBundle(
   throw malformed(`bundle holds ${found} of dsseEnvelope and messageSignature, expected one`)
 }
 
-/** True for a type that begins so, and for one that says nothing. */
+/** True for a type with this prefix, and for a missing or placeholder type. */
 function mayBe(artifactType: string, type: string): boolean {
   return artifactType === '' || artifactType === EMPTY_TYPE || artifactType.startsWith(type)
 }
@@ -138,7 +142,7 @@ async function readReferrer(
   return { ...(await readBundle(bytes, subject.digest, manifestBytes, wanted)), blob: layer }
 }
 
-/** The manifest's own word: its artifact type, or as older writers have it the media type of its config. */
+/** The manifest's `artifactType` or, from older clients, the media type of its config. */
 function typeOf(manifest: JsonValue): string {
   for (const type of [dig(manifest, 'artifactType'), dig(manifest, 'config', 'mediaType')]) {
     if (typeof type === 'string' && type !== '' && type !== EMPTY_TYPE) return type
@@ -156,7 +160,9 @@ function isBundleManifest(manifest: JsonValue): boolean {
   return Array.isArray(layers) && layers.some((layer) => isBundleType(dig(layer, 'mediaType')))
 }
 
-/** The listing is the registry's word; the subject is under the manifest's own digest. */
+/**
+ * Checks the manifest's own `subject`, which its digest covers; a referrers list proves nothing.
+ */
 function demandSubject(manifest: JsonValue, digest: string): void {
   const subject = dig(manifest, 'subject', 'digest')
   if (!isDigest(subject, digest)) {
@@ -183,14 +189,14 @@ function isBundleType(mediaType: JsonValue | undefined): boolean {
 
 async function readManifest(subject: Subject, registry: RegistrySession): Promise<Bytes> {
   const manifest = await registry.manifest(subject.repository, subject.digest)
-  // Everything a message signature proves hangs on these being the image's bytes, so the digest is compared here too.
+  // A message signature is only meaningful over the image's own bytes, so check the digest again.
   if (manifest === undefined || !isDigest(manifest.descriptor.digest, subject.digest)) {
     throw malformed(`manifest ${subject.digest} is gone`)
   }
   return manifest.bytes
 }
 
-/** A statement that only signs is short. */
+/** A signature's statement is small; attestations may be large. */
 function maxPayloadBytes(wanted: readonly string[]): number {
   return wanted.every((type) => type === SIGN_PREDICATE) ? MAX_PAYLOAD_BYTES : MAX_BLOB_BYTES
 }

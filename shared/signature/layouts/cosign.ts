@@ -57,8 +57,8 @@ export function attestationTag(digest: string, prefix = ''): string {
 }
 
 /**
- * The signatures under the `.sig` tag, one per layer, or none when the tag does not exist (specs/signatures.md 1.1).
- * Throws what the registry throws, and `SIGNATURE_MALFORMED` when the tag holds no image manifest.
+ * The signatures under the `.sig` tag, one per layer, or none when the tag does not exist. Throws
+ * what the registry throws, and `SIGNATURE_MALFORMED` when the tag holds no image manifest.
  */
 export function findTagSignatures(
   subject: Subject,
@@ -69,9 +69,9 @@ export function findTagSignatures(
 }
 
 /**
- * The attestations under the `.att` tag, one per layer, or none when the tag does not exist (specs/signatures.md 1.2): those whose
- * statement is of one of the wanted predicate types. New ones are added at the end, so of too many the first are left out. Throws as
- * `findTagSignatures` does.
+ * The attestations under the `.att` tag, one per layer, or none when the tag does not exist: those
+ * whose statement is of one of the wanted predicate types. New ones are added at the end, so past
+ * the limit the oldest are omitted. Throws as `findTagSignatures` does.
  */
 export function findTagAttestations(
   subject: Subject,
@@ -96,8 +96,8 @@ async function findLayers(
 }
 
 /**
- * The signatures in a manifest that is a referrer of the image and has the form of one under a `.sig` tag, one per layer: cosign's
- * experimental layout by OCI 1.1. Throws `SIGNATURE_MALFORMED` when it has no layers.
+ * The signatures in cosign's experimental OCI 1.1 layout: a referrer shaped like a `.sig` manifest,
+ * with one per layer. Throws `SIGNATURE_MALFORMED` when it has no layers.
  */
 export function payloadsIn(
   manifest: Manifest,
@@ -141,7 +141,10 @@ async function readPayloadLayer(
   }
 }
 
-/** The signature is in the envelope; the annotation of that name is empty. Statements may be as large as a bundle's. */
+/**
+ * Reads an `.att` layer. The signature is in the envelope, and the signature annotation is empty.
+ * The size limit is that of a Sigstore bundle.
+ */
 async function readEnvelopeLayer(
   layer: JsonValue,
   subject: Subject,
@@ -182,7 +185,10 @@ async function readLayer(
   return registry.blob(storeOf(subject), descriptor, maxBytes)
 }
 
-/** What the annotations bring along, as it stands there. What is longer than any real one is left out: a key needs none of it. */
+/**
+ * The layer's Sigstore annotations, unparsed. An oversized one is dropped without an error, since a
+ * plain key needs none of them.
+ */
 function readEvidence(annotations: JsonValue | undefined, stamped: Bytes): LayerEvidence {
   const evidence: LayerEvidence = { stamped }
   for (const [member, name] of EVIDENCE) {
@@ -202,9 +208,9 @@ function readSignatureAnnotation(value: JsonValue | undefined): Bytes {
 }
 
 /**
- * What the payload calls `optional`; throws unless it claims to sign exactly this digest. cosign's own claim verifier leaves `critical.type`
- * unchecked; without it any document with a digest in the right place would do (specs/signatures.md 1.6, 3 and 4).
- * `docker-reference` is information: a mirrored image keeps its signature.
+ * The payload's `optional` member; throws unless it claims to sign exactly this digest. cosign's
+ * own claim verifier leaves `critical.type` unchecked; without it any document with a digest in the
+ * right place would do. `docker-reference` is not compared: a mirrored image keeps its signature.
  */
 function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
   const json = readJson(payload)

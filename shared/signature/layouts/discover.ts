@@ -3,15 +3,18 @@ import type { FoundSignature, FoundSignatures, Subject } from '../content.ts'
 import { findBundles } from './bundle.ts'
 import { findTagSignatures } from './cosign.ts'
 
-/** The signatures of images as one request sees them: looked for, read and parsed once, however many attestors ask. */
+/** Discovers, reads and parses an image's signatures once per request, for all attestors. */
 export interface Finder {
   /** Under the `.sig` tag. */
   underTag(subject: Subject): Promise<FoundSignatures>
-  /** Among the referrers: bundles with a statement of one of these types, or a signature of the manifest. */
+  /**
+   * Among the referrers: Sigstore bundles with a statement of one of these types, or a signature of
+   * the manifest.
+   */
   amongReferrers(subject: Subject, wanted: readonly string[]): Promise<FoundSignatures>
 }
 
-/** The finders of requests, by the session each request reads registries with; they are forgotten with it. */
+/** One `Finder` per registry session, collected with the session. */
 export class FoundOnce {
   readonly #finders = new WeakMap<RegistrySession, Finder>()
 

@@ -9,31 +9,31 @@ import type { FoundSignature, FoundSignatures } from '../content.ts'
 import type { Candidate, CheckStep } from '../types.ts'
 import { isContentFault } from '../untrusted.ts'
 
-/** What came of one layout. */
+/** The result of examining one layout. */
 export interface LayoutResult {
   source: Candidate['source']
   signer?: string
   candidates: Candidate[]
-  /** The first thing that could not be read although it might have held a good signature. */
+  /** The first error that may have hidden a valid signature. */
   fault?: AdmissionError
   omitted: number
 }
 
-/** What a check says about one signature. */
+/** The verdict on one signature. */
 export type SignatureVerdict = (
   | { kind: 'yes'; signer: string; detail: string }
   | { kind: 'no'; detail: string }
-  /** Nobody can be asked; trying further signatures would only wait again. */
+  /** The key or trust is unavailable. Ends the search, since other signatures would fail alike. */
   | { kind: 'no-key'; error: AdmissionError }
 ) & {
-  /** What was checked on the way, the deciding check included; that alone when nothing is given. */
+  /** The checks made, including the deciding one. Defaults to a single `signature` step. */
   steps?: readonly CheckStep[]
 }
 
-/** One place where signatures of a kind may be, and how to look at them. */
+/** One way of storing signatures in a registry, and how to find and check them. */
 export interface Layout<Content> {
   source: Candidate['source']
-  /** For people: `referrers of sha256:…`. */
+  /** For messages: `referrers of sha256:…`. */
   where: string
   find(): Promise<FoundSignatures<Content>>
   check(content: Content): Promise<SignatureVerdict>
@@ -102,7 +102,10 @@ async function examineAll<Content>(
   }
 }
 
-/** What came of one signature: checked, unreadable, several, beyond the bound, or undefined when it was none. */
+/**
+ * A verdict, nested signatures, a read error, `omitted` past the limit, or undefined for an
+ * artifact that is not a signature.
+ */
 type Outcome<Content> =
   | SignatureVerdict
   | FoundSignatures<Content>
@@ -114,7 +117,7 @@ function isChecked<Content>(outcome: Outcome<Content>): outcome is SignatureVerd
   return typeof outcome === 'object' && 'kind' in outcome
 }
 
-/** Notes the outcome, and returns what is to be looked at instead. */
+/** Records the outcome and returns any nested signatures to examine. */
 function record<Content>(
   result: LayoutResult,
   { location, source = result.source }: FoundSignature<Content>,
@@ -145,7 +148,10 @@ function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly Ch
   return [{ check: 'content', passed: true, detail: 'about this image' }, ...made]
 }
 
-/** Who can push can cause faults of content, so these are a "no"; anything else may have hidden a good signature. */
+/**
+ * Records an error. A content fault only rejects its signature, since anyone with push access can
+ * cause one. Any other error may have hidden a valid signature.
+ */
 function note(
   result: LayoutResult,
   where: Pick<Candidate, 'source' | 'location'>,
@@ -159,7 +165,7 @@ function note(
   if (!isContent) result.fault ??= error
 }
 
-/** Names in a certificate are as long as somebody likes, and verdicts with their candidates are kept. */
+/** Details are cached with the verdict, and may quote certificate names of any length. */
 function cut(detail: string): string {
   return detail.length > MAX_DETAIL_CHARS ? `${detail.slice(0, MAX_DETAIL_CHARS)}…` : detail
 }

@@ -4,7 +4,7 @@ import type { RegistrySession } from '../../registry/types.ts'
 import type { Subject } from '../content.ts'
 import type { Attestor } from '../types.ts'
 
-/** The image with where its signatures and attestations are for this attestor: beside it, or where `cosign.source` says. */
+/** The subject with the attestor's `cosign.source` applied: signature repository and tag prefix. */
 export function subjectOf(
   about: Pick<Subject, 'repository' | 'digest'>,
   attestor: Attestor,
@@ -18,7 +18,7 @@ export function subjectOf(
   }
 }
 
-/** The registry as the attestor's signatures are read: with the logins of `source.PullSecrets` where it names some. */
+/** The session for reading the attestor's signatures, using `source.PullSecrets` if set. */
 export function sourceSession(registry: RegistrySession, attestor: Attestor): RegistrySession {
   const secrets = attestor.kind === 'notary' ? undefined : attestor.source?.pullSecrets
   return secrets === undefined ? registry : registry.withCredentials({ secrets, providers: [] })

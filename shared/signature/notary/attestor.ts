@@ -28,7 +28,8 @@ export async function createNotaryAttestor(fields: NotaryAttestorFields): Promis
     ...(tsaCerts === undefined ? {} : { tsaCerts }),
     ...(revocation === 'skip' ? {} : { revocation }),
   }
-  // Members in a fixed order, so that one attestor has one hash. What was found out under one mode says nothing under another.
+  // A fixed member order keeps the hash stable. It covers the revocation mode, because a verdict
+  // under one mode does not hold under another.
   const { kind } = content
   const text = JSON.stringify({ certs, kind, revocation, tsaCerts: tsaCerts ?? null })
   return { ...content, name, hash: toHex(await sha256(utf8(text))) }

@@ -1,7 +1,7 @@
 import { malformed } from '../x509/reader.ts'
 import type { SigningScheme } from './types.ts'
 
-/** Media type of what a Notary Project signature is over. */
+/** Media type of the signed payload. */
 export const PAYLOAD_TYPE = 'application/vnd.cncf.notary.payload.v1+json'
 
 const SIGNING_SCHEME = 'io.cncf.notary.signingScheme'
@@ -28,9 +28,10 @@ export interface SignedAttributes {
 }
 
 /**
- * What the signed attributes say. Throws `SIGNATURE_MALFORMED` unless every critical one is understood and there, everything that must
- * be critical is, the payload type is the Notary Project's, and the times are those of the signing scheme. A verification plugin is
- * refused: its rules are code that is not here (specs/signatures.md 1.5).
+ * Validates and reads the signed attributes. Throws `SIGNATURE_MALFORMED` unless every critical
+ * attribute is understood and present, all that must be critical are, the payload type is the
+ * Notary Project's, and the times fit the signing scheme. A signature that requires a verification
+ * plugin is refused, since plugins cannot run here.
  */
 export function readAttributes(attributes: SignedAttributes): {
   scheme: SigningScheme

@@ -2,7 +2,7 @@ import { type Bytes, concat, fromUtf8, utf8 } from '../../bytes.ts'
 import { MAX_CBOR_DEPTH, MAX_CBOR_ITEMS } from '../../limits.ts'
 import { malformed } from '../x509/reader.ts'
 
-/** A CBOR value as COSE headers need it. Map keys are integers or texts, as COSE labels are. */
+/** A CBOR value as COSE headers need it. Map keys are integers or strings, as COSE labels are. */
 export type CborValue =
   | number
   | string
@@ -24,9 +24,10 @@ export class CborTag {
 }
 
 /**
- * The one value the bytes are (RFC 8949). Throws `SIGNATURE_MALFORMED` for everything that allows two readings: indefinite lengths,
- * numbers that are not in their shortest form, keys that occur twice, bytes that follow, and for floats, integers beyond 2^53,
- * nesting beyond `MAX_CBOR_DEPTH` and more than `MAX_CBOR_ITEMS` items.
+ * Decodes exactly one value (RFC 8949). Throws `SIGNATURE_MALFORMED` for ambiguous encodings:
+ * indefinite lengths, numbers that are not in their shortest form, duplicate keys, trailing bytes,
+ * and for floats, integers beyond 2^53, nesting beyond `MAX_CBOR_DEPTH` and more than
+ * `MAX_CBOR_ITEMS` items.
  */
 export function decodeCbor(bytes: Bytes): CborValue {
   const reader = new CborReader(bytes)
@@ -35,7 +36,7 @@ export function decodeCbor(bytes: Bytes): CborValue {
   return value
 }
 
-/** A byte string, or a text, as CBOR. */
+/** Encodes a byte string or a text string. */
 export function encodeString(content: Uint8Array | string): Bytes {
   return typeof content === 'string'
     ? concat(encodeHead(3, utf8(content).length), utf8(content))
@@ -93,7 +94,7 @@ class CborReader {
   }
 
   #array(length: number, depth: number): CborValue[] {
-    // Grows item by item: the length is only a claim.
+    // Not preallocated: the length is untrusted.
     const out: CborValue[] = []
     for (let i = 0; i < length; i++) out.push(this.value(depth + 1))
     return out

@@ -3,7 +3,7 @@ import { AdmissionError } from '../../errors.ts'
 import { MAX_IDENTITY_CHARS, MAX_TRUSTED_IDENTITIES } from '../../limits.ts'
 import { ATTRIBUTE_NAMES, type Name } from '../x509/name.ts'
 
-/** Attributes a signer's subject must have, by dotted type; or anybody the trust store vouches for. */
+/** Required subject attributes by dotted OID, or any signer that chains to the trust store. */
 export type TrustedIdentity = { any: true } | { any: false; subject: ReadonlyMap<string, string> }
 
 const PREFIX = 'x509.subject:'
@@ -16,8 +16,8 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * The identities a trust policy names: `*` alone, or `x509.subject: C=US, ST=WA, O=Example` with at least C, ST and O. Throws
- * `POLICY_INVALID` for an empty list and everything that could be read in two ways.
+ * The identities a trust policy names: `*` alone, or `x509.subject: C=US, ST=WA, O=Example` with at
+ * least C, ST and O. Throws `POLICY_INVALID` for an empty list and anything ambiguous.
  */
 export function parseIdentities(texts: readonly string[]): readonly TrustedIdentity[] {
   if (texts.length === 0 || texts.length > MAX_TRUSTED_IDENTITIES) {

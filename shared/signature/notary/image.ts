@@ -10,7 +10,7 @@ import { certificatesFromPem } from '../x509/pem.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'
 
-/** What the manifest of a Notary Project signature says it is. */
+/** The artifact type of a Notary Project signature manifest. */
 export const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'
 
 /** What some registries put for `artifactType` when the writer gave none. */
@@ -18,19 +18,20 @@ const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
 
 /** One image of one request. */
 export interface NotaryImage {
-  /** What a signature has to be about. */
+  /** The descriptor that a signature's `targetArtifact` must match. */
   artifact: Descriptor
   subject: Subject
   registry: RegistrySession
   /** Epoch milliseconds. */
   now: number
-  /** Whom attestors ask that look up revocation. Without it they cannot tell. */
+  /** Without it, attestors that check revocation are inconclusive. */
   revocation?: RevocationLoader | undefined
 }
 
 /**
- * The Notary Project signatures of an image among its referrers and how this attestor checks them: level `strict`, identities `*`
- * (image-validating-policy.md 4.8). Revocation is the one thing that differs: the attestor says whether it is looked up.
+ * Finds Notary Project signatures among an image's referrers and checks them as Kyverno does: at
+ * level `strict`, with trusted identities `*`. Unlike in Kyverno, the attestor decides whether
+ * revocation is checked.
  */
 export function notaryLayout(
   attestor: NotaryAttestor,
@@ -83,11 +84,11 @@ async function check(
     case 'rejected':
       return { kind: 'no', detail: found.reason }
     case 'inconclusive':
-      // Keys and bytes of an envelope are what somebody published: a bad one is a "no", never an outage.
+      // The envelope and its keys are published content: bad ones are a rejection, not an outage.
       if (['SIGNATURE_MALFORMED', 'KEY_INVALID'].includes(found.error.code)) {
         return { kind: 'no', detail: found.error.message }
       }
-      // Another signature may be by somebody whose status is known.
+      // Thrown so that the search goes on: another signer's revocation status may be known.
       if (found.error.code === 'REVOCATION_UNKNOWN') throw found.error
       return { kind: 'no-key', error: found.error }
     case 'skipped':

@@ -14,9 +14,10 @@ const FORBIDDEN_PURPOSES: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Why this is not a signing chain of the Notary Project, or undefined when it is: leaf first and self-signed root last, every one signed
- * by the next with a hash that is not broken, authorities marked as such, the leaf for signatures only (specs/signatures.md 1.5). One
- * self-signed certificate is a chain. Throws `KEY_INVALID` for an authority's key outside the algorithm table.
+ * Why this is not a signing chain of the Notary Project, or undefined when it is: leaf first and
+ * self-signed root last, every one signed by the next with a hash that is not broken, authorities
+ * marked as such, the leaf for signatures only. One self-signed certificate is a chain. Throws
+ * `KEY_INVALID` for an authority's key outside the algorithm table.
  */
 export async function whyNotSigningChain(
   chain: readonly Certificate[],
@@ -32,7 +33,7 @@ export async function whyNotSigningChain(
   return whyNotIssued(chain)
 }
 
-/** From the root down: whoever adds certificates of their own to somebody's root is found out by the first signature. */
+/** Checks from the root down, so a forged chain under a real root fails at its first link. */
 async function whyNotIssued(chain: readonly Certificate[]): Promise<string | undefined> {
   for (const [index, certificate] of [...chain.entries()].reverse()) {
     const issuer = chain[index + 1] ?? certificate

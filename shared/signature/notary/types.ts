@@ -7,7 +7,7 @@ import type { TrustedIdentity } from './identity.ts'
 /** Signature algorithms of the Notary Project, by their JOSE names. */
 export type NotaryAlgorithm = 'PS256' | 'PS384' | 'PS512' | 'ES256' | 'ES384' | 'ES512'
 
-/** Who vouches for the signing time: nobody (a timestamp authority may), or the signing authority itself. */
+/** Under `notary.x509` only a timestamp proves the signing time; a signing authority attests it. */
 export type SigningScheme = 'notary.x509' | 'notary.x509.signingAuthority'
 
 /** An opened envelope. Nothing about it is verified yet. */
@@ -15,12 +15,12 @@ export interface NotaryEnvelope {
   format: 'JWS' | 'COSE'
   algorithm: NotaryAlgorithm
   payload: Bytes
-  /** What the signature is over: the protected bytes as received and the payload. */
+  /** The signed bytes: the protected header as received, and the payload. */
   message: Bytes
-  /** RSA as it is, ECDSA as `r || s`. What a countersignature is over. */
+  /** For ECDSA in the form `r || s`. A timestamp countersignature covers these bytes. */
   signature: Bytes
   scheme: SigningScheme
-  /** What the signer says (`notary.x509`) or the authority vouches for, milliseconds since the epoch. */
+  /** Epoch milliseconds, claimed by the signer (`notary.x509`) or attested by the authority. */
   signingTime: number
   /** No longer valid after this, milliseconds since the epoch. */
   expiry?: number
@@ -31,20 +31,20 @@ export interface NotaryEnvelope {
 }
 
 /**
- * How much a failed check matters. `strict`: everything. `permissive`: integrity and authenticity; time, expiry and revocation are only
- * noted. `audit`: integrity; the rest is only noted. `skip`: nothing is looked at, which is not a verification.
+ * Which checks are enforced; failures of the others are only logged. `strict`: all. `permissive`:
+ * integrity and authenticity. `audit`: integrity. `skip` verifies nothing.
  */
 export type VerificationLevel = 'strict' | 'permissive' | 'audit' | 'skip'
 
 /**
- * Whether certificates are looked up as revoked. `skip` is a stated decision, since requests to outside services would be part of
- * admissions. `softfail`: where nobody could tell, it passes. `strict`: it does not, and that is no rejection either.
+ * Whether revocation is checked, which puts requests to outside services into admission; `skip`
+ * must be stated. An unknown status passes under `softfail` and is inconclusive under `strict`.
  */
 export type RevocationPolicy =
   | { mode: 'skip' }
   | { mode: 'softfail' | 'strict'; source: RevocationSource }
 
-/** A trust policy of the Notary Project, read. */
+/** A parsed Notary Project trust policy. */
 export interface NotaryPolicy {
   level: VerificationLevel
   trustStores: {
@@ -68,16 +68,16 @@ export type NotaryCheck =
   | 'expiry'
   | 'revocation'
 
-/** What one check found, for people. */
+/** The result of one check, for display. */
 export interface NotaryOutcome {
   check: NotaryCheck
-  /** `log`: the level only notes a failure. */
+  /** `log`: at this level a failure is recorded but not enforced. */
   action: 'enforce' | 'log'
   passed: boolean
   detail: string
 }
 
-/** A verdict is a value. `skipped`: the level is `skip`, nothing is known and nothing may be concluded. */
+/** The verdict on one signature. `skipped` (level `skip`) must not be taken for a success. */
 export type NotaryVerification =
   | { status: 'verified'; signer: string; outcomes: readonly NotaryOutcome[] }
   | { status: 'rejected'; reason: string; outcomes: readonly NotaryOutcome[] }

@@ -23,24 +23,26 @@ const DELTA_INDICATOR = '2.5.29.27'
 const ISSUING_DISTRIBUTION_POINT = '2.5.29.28'
 const FRESHEST_CRL = '2.5.29.46'
 
-/** Entry extensions that are acted on; another critical one forbids to use the whole list (RFC 5280 section 5.3). */
+/**
+ * Supported entry extensions. Any other critical one invalidates the CRL (RFC 5280 section 5.3).
+ */
 const ENTRY_EXTENSIONS = [REASON_CODE, INVALIDITY_DATE]
 
-/** What a CRL is asked. */
+/** The certificate to look up in a CRL. */
 export interface CrlQuestion {
   certificate: Certificate
   issuer: Certificate
   /** Epoch milliseconds. */
   now: number
-  /** The delta CRL at the first of these that has one. Rejects with AdmissionError. */
+  /** Fetches the delta CRL from the first usable URL. Rejects with AdmissionError. */
   fetchDelta(urls: readonly string[]): Promise<Bytes>
 }
 
 /**
- * What a CRL (RFC 5280 section 5) says about a certificate. `unknown` unless it is the issuer's, complete for the certificate and current;
- * one that has expired still revokes what is in it, but for what was only on hold, as the Notary Project specifies. Where it has a delta
- * CRL, that has the last word. Throws `SIGNATURE_MALFORMED` for bytes that are no CRL and `KEY_INVALID` for an issuer's key outside the
- * algorithm table.
+ * A certificate's status according to a CRL (RFC 5280 section 5). It is `unknown` unless the CRL is
+ * the issuer's, covers the certificate and is current. As the Notary Project specifies, an expired
+ * CRL still revokes its entries, except those on hold. A delta CRL overrides its base. Throws
+ * `SIGNATURE_MALFORMED` for a malformed CRL and `KEY_INVALID` for an unsupported issuer key.
  */
 export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<CertificateStatus> {
   const base = await openList(bytes, question, [ISSUING_DISTRIBUTION_POINT])
@@ -51,17 +53,17 @@ export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<Cert
   const isOpen = found.status === 'good' || isHeld(found)
   if (freshest === undefined || !isOpen) return found
   const delta = await readDelta(base, distributionUrls(freshest), question).catch(asUnknown)
-  // Without the delta CRL nobody knows; but what was on hold is refused until somebody says otherwise.
+  // Without the delta CRL the status is unknown, but a hold stays in force.
   if ('status' in delta) return isHeld(found) ? found : delta
   const until = Math.min(base.nextUpdate, delta.nextUpdate)
   const last = delta.number < base.number ? found : findIn(delta, question)
   if (last === 'removed') return { status: 'good', until }
-  // A delta CRL says nothing of what has not changed.
+  // A delta CRL lists only changes.
   const said = last.status === 'good' ? found : last
   return 'until' in said ? { ...said, until } : said
 }
 
-/** What a list says by itself; `removed` for an entry that takes another one back. */
+/** The status according to one list alone; `removed` for a `removeFromCRL` entry. */
 function findIn(
   { entries, thisUpdate, nextUpdate }: List,
   { certificate, now }: CrlQuestion,
@@ -75,7 +77,7 @@ function findIn(
   return isRemoved ? 'removed' : (found ?? { status: 'good', until: nextUpdate })
 }
 
-/** A delta CRL that goes on from this one (RFC 5280 section 5.2.4), or why there is none. */
+/** The delta CRL for this base (RFC 5280 section 5.2.4), or an unknown status with the reason. */
 async function readDelta(
   base: List,
   urls: readonly string[],
@@ -96,7 +98,10 @@ async function readDelta(
 
 type List = Exclude<Awaited<ReturnType<typeof openList>>, string>
 
-/** A list the issuer signed whose scope has the certificate, or why it is none. Nothing is gone through before the signature is right. */
+/**
+ * The CRL if the issuer signed it and its scope covers the certificate, else the reason. The
+ * signature is verified before the list is parsed.
+ */
 async function openList(
   bytes: Bytes,
   { certificate, issuer }: CrlQuestion,
@@ -130,7 +135,7 @@ function numberOf(value: Bytes): bigint {
   return BigInt(`0x${toHex(content)}`)
 }
 
-/** TBSCertList. Its entries stay bytes. */
+/** Parses a TBSCertList, leaving its entries as bytes. */
 function parseList(content: Bytes) {
   const reader = new DerReader(content, 'CRL')
   const version = reader.optional(TAG.integer)
@@ -149,7 +154,7 @@ function parseList(content: Bytes) {
   return { algorithm, issuer, thisUpdate, nextUpdate, entries, extensions }
 }
 
-/** Without its end a list could be replayed for ever, so that one is needed although ASN.1 calls it optional. */
+/** A required time. ASN.1 makes `nextUpdate` optional, but a CRL without it could be replayed. */
 function nextTime(reader: DerReader): number {
   return timeOf(reader.optional(TAG.utcTime) ?? reader.next(TAG.generalizedTime), 'a time of a CRL')
 }
@@ -181,8 +186,9 @@ function whyNotInScope(
 }
 
 /**
- * The content of the entry with this serial number, or undefined. All entries are gone through, one at a time: a list may have a hundred
- * thousand. Throws `SIGNATURE_MALFORMED` for broken ones and for critical extensions nobody acts on, wherever they are.
+ * The entry with this serial number, if any. Scans all entries in place, since there may be a
+ * hundred thousand. Throws `SIGNATURE_MALFORMED` if any of them is malformed or has an unsupported
+ * critical extension.
  */
 function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
   const wanted = withoutZeros(serial)

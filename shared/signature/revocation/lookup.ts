@@ -24,18 +24,19 @@ export interface RevocationOptions {
   fetch: FetchPort
   /** Epoch milliseconds. */
   now: () => number
-  /** Exact `host[:port]` of the operator: asked although they are no public names, over HTTP or HTTPS as certificates say. */
+  /** Non-public hosts that the operator allows, over HTTP or HTTPS: exact `host[:port]`. */
   allowedHosts?: readonly string[]
-  /** In [0, 1), for the jitter of second tries; Math.random unless given. */
+  /** In [0, 1), for the jitter of retries; Math.random unless given. */
   random?: () => number
 }
 
 /**
- * What gives each review its RevocationSource; one per isolate. Its answers are kept until they end, for an hour at most; a review asks once
- * about a certificate, with its own share of connections and bytes. Throws `CONFIG_INVALID` when a host is not `host` or `host:port`.
+ * An isolate's factory of per-review sources. A status is cached until its `nextUpdate`, for an
+ * hour at most. A review looks each certificate up once, within its own budget. Throws
+ * `CONFIG_INVALID` when a host is not `host` or `host:port`.
  *
- * Requests go over plain HTTP where certificates say so, because answers are signed; to public host names and those the operator names.
- * Certificates must chain to a trust store before they are asked about: their URLs are followed.
+ * Requests go to public or allowed hosts, and may use plain HTTP because responses are signed. Pass
+ * only chains that lead to a trust store: their URLs are fetched.
  */
 export function createRevocation(
   options: RevocationOptions,
@@ -98,7 +99,7 @@ class ReviewSource implements RevocationSource {
     return { status: 'good', detail }
   }
 
-  /** Both parties make the key: the same bytes may be issued under two keys of one name. */
+  /** The cache key includes the issuer's key, since two issuers may share a name. */
   async #once(certificate: Certificate, issuer: Certificate): Promise<CertificateStatus> {
     const id = toHex(await sha256(concat(certificate.der, issuer.spki)))
     const kept = this.#known.get(id, this.#now())
@@ -108,7 +109,7 @@ class ReviewSource implements RevocationSource {
     return asked
   }
 
-  /** One after the other, until one of them can tell: OCSP first, then CRLs. */
+  /** Tries OCSP responders, then CRLs, until one gives a definite status. */
   async #ask(
     certificate: Certificate,
     issuer: Certificate,
@@ -138,10 +139,11 @@ class ReviewSource implements RevocationSource {
   ): Promise<CertificateStatus> {
     const request = toBase64(await encodeRequest(certificate, issuer))
     const target = new URL(url)
-    // A GET (RFC 6960 appendix A.1), which caches on the way can answer.
+    // A GET (RFC 6960 appendix A.1), which HTTP caches can answer.
     target.pathname = `${url.pathname.replace(/\/$/, '')}/${encodeURIComponent(request)}`
     const bytes = await this.#get('ocsp', target, MAX_OCSP_BYTES)
-    // Frozen clocks move on with an answer, and some responders answer with what they made this moment.
+    // Read the clock afterwards: some runtimes advance it only on I/O, and some responders date
+    // their response to this very moment.
     const now = this.#now()
     const isGood = async (responder: Certificate) => {
       for (const list of askable(responder.crlUrls)) {
@@ -184,17 +186,20 @@ function cannotTell(message: string): AdmissionError {
   return new AdmissionError('REVOCATION_UNKNOWN', message)
 }
 
-/** A hold may be lifted at any time. */
+/** The longest time to cache a status. A hold may be lifted at any moment. */
 function longestOf(finding: CertificateStatus): number {
   return isHeld(finding) ? REJECTION_TTL_MS : MAX_REVOCATION_TTL_MS
 }
 
-/** False for a certificate whose issuer offers neither OCSP nor CRLs: it counts as good, as the Notary Project specifies. */
+/**
+ * False for a certificate whose issuer offers neither OCSP nor CRLs: it is treated as good, as the
+ * Notary Project specifies.
+ */
 function namesAnybody({ ocspUrls = [], crlUrls }: Certificate): boolean {
   return ocspUrls.length > 0 || crlUrls !== undefined
 }
 
-/** The first of these that are asked. LDAP and FTP are not. */
+/** The first few HTTP(S) URLs. LDAP and FTP are not supported. */
 function askable(urls: readonly string[] = []): readonly URL[] {
   return urls
     .flatMap((url) => (/^https?:/i.test(url) && URL.canParse(url) ? [new URL(url)] : []))
@@ -202,8 +207,8 @@ function askable(urls: readonly string[] = []): readonly URL[] {
 }
 
 /**
- * The addresses certificates may lead to: what an issuer writes into them is for everybody, so private ones are refused unless the
- * operator names them. A name without a port stands for those of both schemes.
+ * The address policy for URLs in certificates: public hosts, and those that the operator allows. A
+ * host without a port is allowed on both 80 and 443.
  */
 function addressesOf(allowed: readonly string[]): AddressPolicy {
   const withPort = (host: string) => (/:\d+$/.test(host) ? [host] : [host, `${host}:80`])

@@ -34,19 +34,20 @@ const REFUSALS: Readonly<Record<number, string>> = {
   6: 'unauthorized',
 }
 
-/** Who a response is asked from, and when. */
+/** The certificate that an OCSP response must cover, and the time of the check. */
 export interface OcspQuestion {
   certificate: Certificate
   issuer: Certificate
   /** Epoch milliseconds. */
   now: number
-  /** Whether a responder of the issuer is not revoked, asked for one whose certificate does not say that nobody has to. */
+  /** Whether a delegated responder is not revoked. Skipped when it has `ocspNoCheck`. */
   isGood: (responder: Certificate) => Promise<boolean>
 }
 
 /**
- * The OCSPRequest about a certificate (RFC 6960 section 4.1), DER, at most 91 bytes. Issuers are named by SHA-1, the only hash that all
- * responders know; nothing rests on it, since what is hashed is known to both sides. Without a nonce, so that responses can be cached.
+ * The OCSPRequest about a certificate (RFC 6960 section 4.1), DER, at most 91 bytes. Issuers are
+ * named by SHA-1, the only hash that all responders know; security does not depend on it, since
+ * what is hashed is known to both sides. Without a nonce, so that responses can be cached.
  */
 export async function encodeRequest(certificate: Certificate, issuer: Certificate): Promise<Bytes> {
   const [name, key] = await Promise.all([
@@ -68,9 +69,10 @@ export async function encodeRequest(certificate: Certificate, issuer: Certificat
 const SHA1_OID = Uint8Array.of(0x2b, 0x0e, 0x03, 0x02, 0x1a)
 
 /**
- * What an OCSP response (RFC 6960 section 4.2) says about a certificate. `unknown` unless it is a current one about this certificate, signed
- * by its issuer or by a responder to whom the issuer gave a certificate for that. Throws `SIGNATURE_MALFORMED` for bytes that are no
- * response and `KEY_INVALID` for a key outside the algorithm table.
+ * A certificate's status according to an OCSP response (RFC 6960 section 4.2). It is `unknown`
+ * unless the response is current, covers the certificate, and is signed by the issuer or a
+ * delegated responder. Throws `SIGNATURE_MALFORMED` for a malformed response and `KEY_INVALID` for
+ * an unsupported key.
  */
 export async function readOcsp(bytes: Bytes, question: OcspQuestion): Promise<CertificateStatus> {
   const outer = DerReader.only(bytes, 'OCSP response')
@@ -97,7 +99,7 @@ export async function readOcsp(bytes: Bytes, question: OcspQuestion): Promise<Ce
   return fault === undefined ? findingOf(parsed, question) : unknown(fault)
 }
 
-/** How a response names who signed it: a Name, or the SHA-1 of a public key. */
+/** The responder's Name, or the SHA-1 of its public key. */
 type ResponderId = { name: Bytes } | { keyHash: Bytes }
 
 /** ResponseData. */
@@ -128,7 +130,7 @@ function parseCertificates(content: Bytes): readonly Certificate[] {
   return elements.map(({ whole }) => parseCertificate(whole))
 }
 
-/** Why the response is signed by nobody who may, or undefined (RFC 6960 section 4.2.2.2). */
+/** Why the signer is not an authorised responder, or undefined (RFC 6960 section 4.2.2.2). */
 async function whyNotAuthorised(
   id: ResponderId,
   signed: { message: Bytes; algorithm: Bytes; signature: Bytes },
@@ -169,7 +171,7 @@ async function whyNotResponder(
   return 'may be revoked itself'
 }
 
-/** What the response about the certificate says. */
+/** The status in the SingleResponse for this certificate. */
 async function findingOf(
   { responses, extensions }: ReturnType<typeof parseData>,
   { certificate, issuer, now }: OcspQuestion,
@@ -185,7 +187,7 @@ async function findingOf(
     )
     if (critical !== undefined) return unknown(`OCSP has extension ${critical}, not supported`)
     const { until, reason } = single
-    // Without its end a response could be replayed for ever.
+    // Without `nextUpdate` a response could be replayed for ever.
     if (until === undefined) return unknown('the OCSP response does not say until when it counts')
     const stale = whyNotCurrent(single.from, until, now)
     if (stale !== undefined) return unknown(`the OCSP response ${stale}`)
@@ -196,7 +198,7 @@ async function findingOf(
   return unknown('the OCSP response is about other certificates')
 }
 
-/** What follows the CertID of a SingleResponse. */
+/** Parses the fields of a SingleResponse after its CertID. */
 function parseSingle(reader: DerReader) {
   const good = reader.optional(0x80)
   const revoked = good ? undefined : reader.optional(0xa1)
@@ -247,7 +249,10 @@ async function isAbout(
   )
 }
 
-/** WebCrypto's name of the hash, or undefined for others. SHA-1 names here, and vouches for nothing. */
+/**
+ * WebCrypto's name of the hash, or undefined for others. SHA-1 is safe here: it only identifies the
+ * issuer.
+ */
 function hashNameOf(algorithm: Bytes): string | undefined {
   if (parseAlgorithm(algorithm, 'CertID').oid === SHA1) return 'SHA-1'
   const hash = hashOf(algorithm, 'CertID')

@@ -8,7 +8,7 @@ import type { Extension } from '../x509/extensions.ts'
 import { DerReader, malformed, smallInteger, timeOf } from '../x509/reader.ts'
 import type { CertificateStatus } from './types.ts'
 
-/** Names of the extensions that both kinds of statements use. */
+/** OIDs of the extensions that CRLs and OCSP responses share. */
 export const REASON_CODE = '2.5.29.21'
 export const INVALIDITY_DATE = '2.5.29.24'
 
@@ -34,14 +34,14 @@ export function unknown(detail: string): CertificateStatus {
   return { status: 'unknown', detail }
 }
 
-/** Who cannot be asked, or answers with something else, has said nothing. Faults of our own stay faults. */
+/** Turns a failed lookup or a bad response into an unknown status. Rethrows programming errors. */
 export function asUnknown(thrown: unknown): CertificateStatus {
   if (!(thrown instanceof AdmissionError)) throw thrown
-  // The path would be the request.
+  // Drop the URL's path, which is the encoded OCSP request.
   return unknown(thrown.message.replace(/^GET ([^\s/]+)\/\S*?:(?= )/, '$1:'))
 }
 
-/** True for a certificate that is only on hold: it may count again. */
+/** True for `certificateHold`, a revocation that can be lifted. */
 export function isHeld(finding: CertificateStatus): boolean {
   return finding.status === 'revoked' && finding.reason === 'certificateHold'
 }
@@ -54,7 +54,7 @@ export function reasonOf(reader: DerReader): (typeof REASONS)[number] {
   return reason
 }
 
-/** What extensions say of when a certificate became invalid: `invalidFrom`, or nothing. */
+/** The `invalidityDate` extension as `invalidFrom`, if present. */
 export function invalidityOf(extensions: readonly Extension[]): { invalidFrom?: number } {
   const date = extensions.find(({ oid }) => oid === INVALIDITY_DATE)
   if (date === undefined) return {}
@@ -63,7 +63,7 @@ export function invalidityOf(extensions: readonly Extension[]): { invalidFrom?: 
   return { invalidFrom: timeOf(element, 'invalidityDate') }
 }
 
-/** The first critical extension that nobody acts on, whose presence forbids to use what it is in, or undefined. */
+/** The OID of the first unsupported critical extension, which makes its container unusable. */
 export function unsupported(
   extensions: readonly Extension[],
   understood: readonly string[],
@@ -72,8 +72,8 @@ export function unsupported(
 }
 
 /**
- * Why a statement does not count now, or undefined when it does. Both ends belong to its time; clocks may differ a little at the beginning,
- * since some responders answer with what they made this moment.
+ * Why a CRL or OCSP response is not current, or undefined. Both bounds are inclusive. `thisUpdate`
+ * tolerates clock skew, since some responders sign on demand.
  */
 export function whyNotCurrent(thisUpdate: number, nextUpdate: number, now: number) {
   if (nextUpdate < thisUpdate) throw malformed('it ends before it begins')

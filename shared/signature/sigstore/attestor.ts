@@ -10,7 +10,7 @@ import { createIdentityMatcher } from './identity.ts'
 import { createCertificateSigner, createTrust } from './trust.ts'
 import type { SigstoreSigner, Trust } from './types.ts'
 
-/** What signatures of one attestor are verified with. */
+/** An attestor's expected signer and trust, parsed and ready for verification. */
 export interface SignerAndTrust {
   trust: Trust
   /** Undefined for a key, which may be in a key service. */
@@ -45,15 +45,15 @@ export async function createCertificateAttestor(
 }
 
 /**
- * The material of an attestor, ready to verify, with its trust if that was loaded before; it takes milliseconds, so it is worth keeping.
- * Throws `CONFIG_INVALID`, `POLICY_INVALID`.
+ * Parses an attestor's signer and, unless `loaded` is given, its trust. This takes milliseconds, so
+ * cache the result. Throws `CONFIG_INVALID` or `POLICY_INVALID`.
  */
 export async function loadMaterial(
   attestor: CosignAttestor,
   loaded?: Trust,
 ): Promise<SignerAndTrust> {
   const signer = await signerOf(attestor)
-  // Without trust nobody has to have witnessed the signature.
+  // Without `trust`, neither a log entry nor an SCT is required.
   const nobody = { ignoreTlog: true, ignoreSct: true }
   const trust = loaded ?? (await createTrust(attestor.trust ?? nobody))
   return { trust, ...(signer === undefined ? {} : { signer }) }

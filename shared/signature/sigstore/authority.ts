@@ -11,29 +11,30 @@ import {
 } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 
-/** When something counts, milliseconds; both ends belong to it. */
+/** A validity period in epoch milliseconds, both ends inclusive. */
 export interface Window {
   from: number
   until: number
 }
 
-/** A window without ends. */
+/** An unbounded validity period. */
 export const ALWAYS: Window = { from: Number.NEGATIVE_INFINITY, until: Number.POSITIVE_INFINITY }
 
-/** True when the instant belongs to the window. */
+/** True when the instant is within the period. */
 export function isWithin({ from, until }: Window, at: number): boolean {
   return from <= at && at <= until
 }
 
-/** A certificate that may issue those of signers, with everything above it, all of it verified but for the time. */
+/** A CA certificate that may issue signing certificates. Its chain is verified except for time. */
 export interface Issuer extends Window {
   /** From the issuer to the trust anchor. */
   chain: readonly Certificate[]
 }
 
 /**
- * The issuers among the certificates of an authority, which stand in order with the anchor last: each but the anchor has to be signed by
- * the next one. What may not issue certificates for code signing, or is signed by a key outside the algorithm table, is none.
+ * The usable issuers in a CA's chain, which is ordered with the trust anchor last. Each certificate
+ * must be signed by the next. Those that may not issue code-signing certificates, or depend on an
+ * unsupported key, are left out.
  */
 export async function issuersOf(
   certificates: readonly Certificate[],
@@ -42,7 +43,7 @@ export async function issuersOf(
   let issuers: Issuer[] = []
   for (const [index, certificate] of certificates.entries()) {
     const below = certificates[index - 1]
-    // A break parts those below it from the anchor.
+    // A broken link cuts the certificates below it off from the anchor.
     if (below !== undefined && !(await isSignedBy(below, certificate))) issuers = []
     if (await hasUsableKey(certificate)) {
       issuers.push({ chain: certificates.slice(index), ...window })
@@ -57,17 +58,17 @@ function isAuthority(chain: readonly Certificate[]): boolean {
   )
 }
 
-/** False too for a key nobody here can verify with: what it signed is then nobody's. */
+/** Also false when the issuer's key is unsupported. */
 async function isSignedBy(certificate: Certificate, issuer: Certificate): Promise<boolean> {
   return (await unlessUnfitKey(isIssuedBy(certificate, issuer))) === true
 }
 
-/** The key is imported here, once for all. */
+/** Importing the key also caches it for later verifications. */
 async function hasUsableKey({ spki }: Certificate): Promise<boolean> {
   return (await unlessUnfitKey(keyOf(spki))) !== undefined
 }
 
-/** The settled value, or undefined where a key is outside the algorithm table. */
+/** The promise's value, or undefined when it rejects with `KEY_INVALID`. */
 export async function unlessUnfitKey<T>(settling: Promise<T>): Promise<T | undefined> {
   try {
     return await settling
@@ -78,9 +79,10 @@ export async function unlessUnfitKey<T>(settling: Promise<T>): Promise<T | undef
 }
 
 /**
- * The chain from a signer's certificate to the anchor of an authority that issued it and counted at all of these times, or why there is
- * none. Intermediates that came with the signature are looked at only where the authorities' own are not enough. Throws
- * `SIGNATURE_MALFORMED` for certificates that would take too long, and `KEY_INVALID` for keys among them.
+ * The chain from a signing certificate to a trusted CA that was valid at all these times, or why
+ * there is none. Intermediates that came with the signature are tried only when the trusted ones do
+ * not suffice. Throws `SIGNATURE_MALFORMED` when chain building exceeds its limit, and
+ * `KEY_INVALID` for an unsupported key.
  */
 export async function chainOf(
   leaf: Certificate,

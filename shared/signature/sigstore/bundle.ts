@@ -21,11 +21,14 @@ export interface Bundle extends Evidence {
   content: { message: MessageSignature } | { envelope: Envelope }
 }
 
-/** What somebody brings along to show who signed and when, in whatever form. Nothing about it is verified. */
+/**
+ * The certificates, log entries and timestamps that come with a signature, from a Sigstore bundle's
+ * `verificationMaterial` or a layer's annotations. None of it is verified.
+ */
 export interface Evidence {
-  /** The signer's, or undefined when it was made with a plain key. */
+  /** The signing certificate; undefined for a plain key. */
   certificate: Certificate | undefined
-  /** Between it and an authority; roots are the verifier's. */
+  /** Untrusted intermediates. Roots come from the verifier only. */
   intermediates: readonly Certificate[]
   entries: readonly LogEntry[]
   /** RFC 3161 responses. */
@@ -43,12 +46,12 @@ export interface LogEntry {
   version: string
   logId: Bytes
   logIndex: number
-  /** Seconds; trusted only with a promise over it. Zero: none, as in Rekor v2. */
+  /** Epoch seconds; trusted only with an inclusion promise. Zero when absent, as in Rekor v2. */
   integratedTime: number
   body: Bytes
-  /** The body in base64, which is what a promise is over. */
+  /** The body in base64, as the inclusion promise signs it. */
   text: string
-  /** The signed entry timestamp. */
+  /** The inclusion promise, also called signed entry timestamp (SET). */
   promise: Bytes | undefined
   proof: InclusionProof | undefined
 }
@@ -70,9 +73,9 @@ const ALGORITHMS: Readonly<Record<string, HashAlgorithm>> = {
 }
 
 /**
- * The bundle, in JSON or opened before, versions 0.1 to 0.3. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID` unless it is strict: known
- * version, strict base64, one signature, bounded lists, no entry or timestamp twice, and what its version has to hold about every log entry. Without
- * `entries` none is read.
+ * Parses a Sigstore bundle of version 0.1 to 0.3. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`
+ * unless it has strict base64, one signature, bounded lists, no duplicate entry or timestamp, and
+ * the inclusion promise or proof that its version requires. `entries: false` skips the log entries.
  */
 export function readBundle(
   bundle: Uint8Array | OpenedBundle,
@@ -100,7 +103,7 @@ export function readBundle(
   return { certificate, intermediates, content: readContent(opened), entries, timestamps }
 }
 
-/** In JSON of protocol buffers null is absent. */
+/** In protobuf JSON, null means absent. */
 function readContent({ json, envelope: opened }: OpenedBundle): Bundle['content'] {
   const message = dig(json, 'messageSignature') ?? undefined
   const envelope = dig(json, 'dsseEnvelope') ?? undefined
@@ -116,7 +119,7 @@ function readContent({ json, envelope: opened }: OpenedBundle): Bundle['content'
   }
 }
 
-/** A digest with its algorithm by the names of Sigstore's messages. Throws `SIGNATURE_MALFORMED`. */
+/** Parses a digest and its algorithm (`SHA2_256`, …). Throws `SIGNATURE_MALFORMED`. */
 export function readDigest(
   value: JsonValue | undefined,
   what: string,
@@ -149,7 +152,7 @@ function readSigner(material: JsonValue | undefined, version: string): readonly 
     )
   }
   const read = all.map(readCertificate)
-  // The roots are the verifier's; a bundle that brings one wants to be its own.
+  // A Sigstore bundle must not supply its own trust anchor.
   if (read.some(isSelfIssued)) throw malformed('bundle brings a root certificate')
   return read
 }
@@ -183,7 +186,10 @@ function readEntry(entry: JsonValue, version: string): LogEntry {
   }
 }
 
-/** The body of a log entry, which strict base64 spells in one way. Throws `SIGNATURE_MALFORMED`. */
+/**
+ * A log entry's body as bytes and as base64, which is canonical because decoding is strict. Throws
+ * `SIGNATURE_MALFORMED`.
+ */
 export function readBody(value: JsonValue | undefined): Pick<LogEntry, 'body' | 'text'> {
   const body = base64(value, 'log entry body', 2 * MAX_PAYLOAD_BYTES)
   return { body, text: typeof value === 'string' ? value : '' }
@@ -205,7 +211,7 @@ function readProof(proof: JsonValue): InclusionProof {
   }
 }
 
-/** The bytes of strict base64, at least one. Throws `SIGNATURE_MALFORMED`. */
+/** Decodes strict, non-empty base64. Throws `SIGNATURE_MALFORMED`. */
 export function base64(value: JsonValue | undefined, what: string, maxBytes: number): Bytes {
   const isText = typeof value === 'string' && value !== '' && value.length <= 2 * maxBytes + 4
   const bytes = isText ? fromBase64(value) : undefined
@@ -215,7 +221,7 @@ export function base64(value: JsonValue | undefined, what: string, maxBytes: num
   return bytes
 }
 
-/** An int64, which JSON of protocol buffers writes as a text. Throws `SIGNATURE_MALFORMED`. */
+/** A non-negative int64, which protobuf JSON writes as a string. Throws `SIGNATURE_MALFORMED`. */
 export function natural(value: JsonValue, what: string): number {
   const text = typeof value === 'number' ? String(value) : value
   const number = typeof text === 'string' && /^(0|[1-9]\d{0,15})$/.test(text) ? Number(text) : -1

@@ -7,9 +7,8 @@ import { verifyBundle, verifyLayer } from './verify.ts'
 export { createCertificateSigner, createTrust } from './trust.ts'
 
 /**
- * Whether the signer made the signature and whom the trust names have witnessed it, by the bundle or the layer it is from. `now` is
- * milliseconds and counts only where nobody else has to say when; `note` is told every check. Asks nobody. Never throws: what cannot be
- * told is `inconclusive`.
+ * Verifies signed content with the evidence of its Sigstore bundle or layer; `Expectation`
+ * describes the parameters. Works offline and never throws: errors are `inconclusive`.
  */
 export async function checkSigstore(
   content: SignedContent,

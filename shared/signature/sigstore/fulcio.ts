@@ -4,22 +4,22 @@ import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { DerReader, dottedOid } from '../x509/reader.ts'
 
-/** The arc of Fulcio's extensions. */
+/** The OID arc of Fulcio's extensions. */
 const ARC = '1.3.6.1.4.1.57264.1.'
 const ISSUER_V1 = `${ARC}1`
 const ISSUER_V2 = `${ARC}8`
-/** The name of somebody whose provider knows neither e-mail addresses nor URIs. */
+/** The otherName type for identities that are neither e-mail addresses nor URIs. */
 const OTHER_NAME = `${ARC}7`
 
-/** Names of the extensions in the order of their last number, from 1; empty where there is nothing to ask for. */
+/** Extension names by the last number of their OID, from 1. Number 7, `OTHER_NAME`, is empty. */
 const NAMES =
   'oidcIssuer githubWorkflowTrigger githubWorkflowSha githubWorkflowName githubWorkflowRepository githubWorkflowRef  issuer buildSignerURI buildSignerDigest runnerEnvironment sourceRepositoryURI sourceRepositoryDigest sourceRepositoryRef sourceRepositoryIdentifier sourceRepositoryOwnerURI sourceRepositoryOwnerIdentifier buildConfigURI buildConfigDigest buildTrigger runInvocationURI sourceRepositoryVisibilityAtSigning deploymentEnvironment tokenSubject'
     .toLowerCase()
     .split(' ')
 
-/** Whom a certificate is for, in the words of whoever issued it. */
+/** The identity that a Fulcio certificate asserts. */
 export interface CertificateIdentity {
-  /** Issuer of the identity token. */
+  /** The OIDC issuer. */
   issuer: string | undefined
   /** Every subject alternative name: e-mail addresses, URIs, DNS names and Fulcio's other names. */
   names: readonly string[]
@@ -28,8 +28,8 @@ export interface CertificateIdentity {
 }
 
 /**
- * The dotted object identifier of a Fulcio extension, given that or its name (upper and lower case are the same: the field writes both
- * `githubWorkflowSha` and `githubWorkflowSHA`); undefined for what is none.
+ * The dotted OID of a Fulcio extension, given its OID or name; undefined if unknown. Names are
+ * case-insensitive, since both `githubWorkflowSha` and `githubWorkflowSHA` are in use.
  */
 export function extensionId(name: string): string | undefined {
   if (name.startsWith(ARC)) return /^[1-9]\d{0,3}$/.test(name.slice(ARC.length)) ? name : undefined
@@ -37,7 +37,10 @@ export function extensionId(name: string): string | undefined {
   return index < 0 ? undefined : `${ARC}${index + 1}`
 }
 
-/** Whom the certificate is for. Throws `SIGNATURE_MALFORMED` for broken extensions, and for two issuers that differ. */
+/**
+ * The certificate's identity. Throws `SIGNATURE_MALFORMED` for broken extensions, and for two
+ * issuers that differ.
+ */
 export function identityOf({ subjectAltNames = [], values }: Certificate): CertificateIdentity {
   const extension = (oid: string) => {
     const value = values.get(oid)

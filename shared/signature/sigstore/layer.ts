@@ -10,8 +10,9 @@ import { certificatesFromPem } from '../x509/pem.ts'
 import { base64, type Evidence, type LogEntry, natural, readBody } from './bundle.ts'
 
 /**
- * What the annotations of a layer say, read strictly (specs/signatures.md 1.1 and 1.2). Only what is asked for is read: with a key
- * configured a certificate means nothing, and without logs no entry does. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`.
+ * Strictly parses the Sigstore annotations of a cosign layer. `reads` selects the parts: a
+ * certificate is irrelevant with a configured key, and so are log entries without trusted logs.
+ * Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`.
  */
 export function readLayerEvidence(
   { certificate, chain, bundle, timestamp }: LayerEvidence,
@@ -25,7 +26,7 @@ export function readLayerEvidence(
   }
   return {
     certificate: signer,
-    // cosign writes the root as well; whether it is one is the verifier's to say.
+    // cosign includes the root, but trust anchors come from the verifier only.
     intermediates: brought.filter((each) => !isSelfIssued(each)),
     entries: reads.entries && bundle ? [readEntry(readJson(utf8(bundle)))] : [],
     timestamps: timestamp
@@ -52,7 +53,7 @@ function readPem(text: string): readonly Certificate[] {
   throw malformed('certificate annotation holds no certificate')
 }
 
-/** The log's promise as cosign keeps it; there is no proof. The kind is in the body, nowhere else. */
+/** A Rekor entry as cosign annotates it: a SET, no inclusion proof, the kind only in the body. */
 function readEntry(json: JsonValue): LogEntry {
   const payload = dig(json, 'Payload')
   const logId = dig(payload, 'logID')

@@ -1,2 +1,2 @@
-/** Ends a verification from wherever it is: we know, no. It never leaves this folder. */
+/** Thrown by a step to end verification with a `rejected` verdict. It never leaves this folder. */
 export class Refusal extends Error {}

@@ -27,8 +27,8 @@ interface CertificateTimestamp {
 }
 
 /**
- * Why fewer than `wanted` of the logs have seen the certificate, or undefined when enough have. Timestamps of unknown logs say nothing,
- * several of one log count once. Throws `SIGNATURE_MALFORMED`.
+ * Why the certificate has valid SCTs from fewer than `wanted` distinct trusted CT logs, or
+ * undefined. SCTs of unknown logs are ignored. Throws `SIGNATURE_MALFORMED`.
  */
 export async function certificateLogFault(
   certificate: Certificate,
@@ -57,7 +57,7 @@ export async function certificateLogFault(
     : `seen by ${seen.size} known certificate logs, expected ${wanted}${fault}`
 }
 
-/** What every log has signed of the certificate: the hash of its issuer's key, and its signed part without the timestamps. */
+/** The entry that CT logs sign: the issuer's key hash and the TBSCertificate without its SCTs. */
 function precertificateEntry(certificate: Certificate, issuer: Certificate): Bytes {
   const fields = DerReader.only(certificate.tbs, 'certificate').rest()
   const parts = fields.map(({ tag, content, whole }) => {
@@ -73,7 +73,10 @@ function isNotTimestamps({ content }: { content: Bytes }): boolean {
   return dottedOid(new DerReader(content, 'extension').next(TAG.oid).content) !== TIMESTAMPS
 }
 
-/** Version 1, a certificate timestamp, its time, a precertificate entry, its extensions (RFC 6962 section 3.2). */
+/**
+ * The bytes that an SCT signs: version, signature type, time, precertificate entry and extensions
+ * (RFC 6962 section 3.2).
+ */
 function signedBytes({ time, extensions }: CertificateTimestamp, entry: Bytes): Bytes {
   const size = Uint8Array.of(extensions.length >> 8, extensions.length & 0xff)
   return concat(Uint8Array.of(0, 0), time, Uint8Array.of(0, 1), entry, size, extensions)
@@ -81,7 +84,7 @@ function signedBytes({ time, extensions }: CertificateTimestamp, entry: Bytes): 
 
 const uint24 = (value: number) => Uint8Array.of(value >> 16, (value >> 8) & 0xff, value & 0xff)
 
-/** Beyond 2^53 it is no time of anybody's, which the inexact number still says. */
+/** Inexact beyond 2^53, which is far past any real time. */
 const milliseconds = (time: Bytes) => time.reduce((value, byte) => value * 256 + byte, 0)
 
 /** The timestamps of version 1 in the list. Throws `SIGNATURE_MALFORMED` unless every length fits. */
@@ -100,7 +103,7 @@ function readTimestamps(value: Bytes): readonly CertificateTimestamp[] {
   return found
 }
 
-/** SHA-256 with RSA or ECDSA, what log keys sign with; undefined for other versions and algorithms. */
+/** Parses a version 1 SCT signed with SHA-256 and RSA or ECDSA; undefined for any other. */
 function readTimestamp(vector: Vector): CertificateTimestamp | undefined {
   const [version] = vector.take(1)
   if (version !== 0) return undefined
@@ -114,7 +117,7 @@ function readTimestamp(vector: Vector): CertificateTimestamp | undefined {
   return isKnown ? { logId, time, extensions, signature } : undefined
 }
 
-/** Reads the structures of TLS: fixed lengths, and lengths of two bytes. */
+/** Reads TLS-encoded fields: of fixed length, or with a two-byte length prefix. */
 class Vector {
   readonly #bytes: Bytes
   #at = 0

@@ -13,19 +13,22 @@ import { Refusal } from './refusal.ts'
 import { certificateLogFault } from './sct.ts'
 import type { SigstoreSigner, Trust } from './types.ts'
 
-/** What a signature has to verify under. */
+/** The key that a signature must verify under, and its certificate. */
 export interface Party {
   key: VerifyingKey
   /** SubjectPublicKeyInfo. */
   spki: Bytes
   hashAlgorithm?: HashAlgorithm
-  /** DER of what a log entry may name: the certificate, else the public key. */
+  /** The certificate or public key that a log entry may name, DER. */
   verifiers: readonly Bytes[]
-  /** The certificate that has to be somebody's and valid; undefined where the key is all that counts. */
+  /** The certificate still to be verified; undefined when the key is trusted directly. */
   certificate: Certificate | undefined
 }
 
-/** With a key configured a certificate in the evidence means nothing; without one nothing but a certificate does. Throws `Refusal`. */
+/**
+ * The configured key, else that of the pinned certificate, else that of the certificate in the
+ * evidence. Throws `Refusal`.
+ */
 export async function partyOf(signer: SigstoreSigner, evidence: Evidence): Promise<Party> {
   if ('key' in signer) return { ...signer, verifiers: [signer.spki], certificate: undefined }
   const pinned = 'certificate' in signer ? signer.certificate.leaf : undefined
@@ -35,13 +38,13 @@ export async function partyOf(signer: SigstoreSigner, evidence: Evidence): Promi
   }
   const { der, spki } = certificate
   const key = await keyOf(spki).catch(refuseUnfitKey)
-  // Whoever signed with the pinned certificate's key may have logged the one or the other.
+  // The signer may have logged either the pinned certificate or its bare key.
   const verifiers = pinned === undefined ? [der] : [der, spki]
   const isKeyAlone = 'certificate' in signer && signer.certificate.anchors.length === 0
   return { key, spki, verifiers, certificate: isKeyAlone ? undefined : certificate }
 }
 
-/** A key outside the table is a fault of the configuration in a policy, but in a certificate it is the signer's. */
+/** An unsupported key in a published certificate is a rejection, not a configuration error. */
 function refuseUnfitKey(thrown: unknown): never {
   if (!(thrown instanceof AdmissionError) || thrown.code !== 'KEY_INVALID') throw thrown
   throw new Refusal(`certificate: ${thrown.message}`)
@@ -84,7 +87,7 @@ function profileFault(certificate: Certificate, isIdentity: boolean): string | u
   if (isSelfIssued(certificate)) return 'is a root, expected one of a signer'
   if (basicConstraints?.ca === true) return 'is one of an authority, expected one of a signer'
   if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for digital signatures'
-  // Fulcio always says so; one's own authority may leave all purposes open.
+  // Fulcio always sets the extended key usage; a private CA may omit it.
   const isForCode = isIdentity
     ? extendedKeyUsage?.purposes.includes(CODE_SIGNING) === true
     : allows(certificate, CODE_SIGNING)

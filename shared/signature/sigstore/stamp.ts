@@ -9,20 +9,23 @@ import { DerReader, malformed, smallInteger } from '../x509/reader.ts'
 import { checkSigner, openTimestamp, type TimestampToken } from '../x509/timestamp.ts'
 import { isWithin, type Window } from './authority.ts'
 
-/** Whose timestamps count. */
+/** A trusted RFC 3161 timestamp authority (TSA). */
 export interface StampAuthority extends Window {
-  /** From its own certificate to the anchor, verified but for the time; undefined: timestamps bring the certificate. */
+  /**
+   * From the TSA's certificate to the anchor, verified except for time. Undefined when timestamps
+   * must embed that certificate.
+   */
   chain: readonly Certificate[] | undefined
   intermediates: readonly Certificate[]
   anchors: readonly Certificate[]
 }
 
-/** When a signature existed and who says so, or why nobody trusted does. */
+/** A verified time and its TSA's public key, or why the timestamp is not trusted. */
 export type Stamp = { time: number; witness: string } | { refused: string }
 
 /**
- * The authority of these certificates, or undefined when they do not chain up. The leaf is pinned: no other certificate of the authority
- * stamps. Throws `KEY_INVALID` for a key outside the algorithm table.
+ * A TSA from these certificates, or undefined when they do not chain. A given leaf is pinned: no
+ * other certificate may sign timestamps. Throws `KEY_INVALID` for an unsupported key.
  */
 export async function stampAuthority({
   leaf,
@@ -36,8 +39,8 @@ export async function stampAuthority({
 }
 
 /**
- * The time in an RFC 3161 response over these bytes by one of the authorities: that it gives, as in all of Sigstore, whatever its
- * accuracy. Whatever is wrong with the response is a refusal.
+ * Verifies an RFC 3161 response over these bytes against the trusted TSAs. The time ignores the
+ * stated accuracy, as elsewhere in Sigstore. A bad response is returned as `refused`, not thrown.
  */
 export async function readStamp(
   response: Bytes,
@@ -63,7 +66,7 @@ export async function readStamp(
   }
 }
 
-/** The certificate that stamped, or why it is none of this authority's. */
+/** The certificate that signed the timestamp, or why this TSA did not issue the timestamp. */
 async function checkBy(
   authority: StampAuthority,
   timestamp: TimestampToken,

@@ -18,9 +18,10 @@ import { loadTrustedRoot } from './trusted-root.ts'
 import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
 
 /**
- * What a policy says of witnesses, ready to verify; it takes milliseconds, so it is worth keeping. What stands beside the root takes the
- * place of what the root has of that kind. `thresholds` are those of `loadTrustedRoot` by default; a log entry is needed unless
- * `ignoreTlog`, and then the time is a timestamp's or now. Throws `CONFIG_INVALID` for material that cannot be read or is missing.
+ * Parses a policy's trust settings; this takes milliseconds, so cache the result. Each explicit key
+ * or chain replaces that part of the trusted root. `thresholds` default as in `loadTrustedRoot`. A
+ * log entry is required unless `ignoreTlog` is set; then the signing time is a timestamp's, or now.
+ * Throws `CONFIG_INVALID` for missing or unreadable keys and certificates.
  */
 export async function createTrust(
   trust: SigstoreTrust,
@@ -73,9 +74,10 @@ const NOBODY: Trust = {
 }
 
 /**
- * `cosign.certificate` of a policy (specs/image-validating-policy.md 4.3): a certificate, a chain for it, or a chain that signatures bring
- * the certificate for. Self-issued authorities of the chain are its anchors, without any the last certificate is. Throws
- * `CONFIG_INVALID` for material that cannot be read, is missing or does not chain up.
+ * Parses Kyverno's `cosign.certificate`: a certificate, a certificate with its chain, or a chain
+ * alone, in which case signatures carry the certificate. The anchors are the chain's self-issued
+ * certificates, or else its last one. Throws `CONFIG_INVALID` when certificates are missing,
+ * unreadable or do not chain.
  */
 export async function createCertificateSigner({
   certificate,
@@ -103,7 +105,7 @@ export async function createCertificateSigner({
   return leaf === undefined ? signer : { ...signer, ...(await pin(leaf, signer)) }
 }
 
-/** PEM as such, or in base64 as upstream takes it as well. */
+/** The PEM text, decoded first if it is base64, which Kyverno accepts too. */
 function plain(text: string): string {
   const bytes = text.includes('-----') ? undefined : fromBase64(text.replace(/\s/g, ''))
   return bytes === undefined ? text : new TextDecoder().decode(bytes)
@@ -124,7 +126,7 @@ async function pin(
   throw invalid('certificate.cert', 'a certificate that does not chain to certChain')
 }
 
-// --- what stands beside a root
+// --- overrides of the trusted root
 
 async function rootsOf(pem: string): Promise<readonly Issuer[]> {
   const certificates = readPem('keyless.roots', pem)
@@ -135,7 +137,7 @@ async function rootsOf(pem: string): Promise<readonly Issuer[]> {
   return issuers.flat()
 }
 
-/** A log of either kind, known by its key alone. */
+/** A transparency log or CT log configured by its key alone. */
 async function logOf(field: string, pem: string): Promise<TransparencyLog> {
   try {
     const spki = publicKeyFromPem(pem)
@@ -147,7 +149,7 @@ async function logOf(field: string, pem: string): Promise<TransparencyLog> {
   }
 }
 
-/** The bounds and messages are Kyverno's (specs/image-validating-policy.md 4.3). */
+/** The TSA of `ctlog.tsaCertChain`. The limits and messages are Kyverno's. */
 async function stampsOf(pem: string): Promise<StampAuthority> {
   const field = 'ctlog.tsaCertChain'
   // Counted before anything is parsed.

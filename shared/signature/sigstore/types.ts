@@ -10,43 +10,49 @@ import type { IdentityMatcher } from './identity.ts'
 import type { CertificateLog } from './sct.ts'
 import type { StampAuthority } from './stamp.ts'
 
-/** Whose signature counts. */
+/** The expected signer. */
 export type SigstoreSigner =
-  /** Holders of certificates of these identities. */
+  /** Keyless: a Fulcio certificate with a matching identity. */
   | { identity: IdentityMatcher }
-  /** The holder of one key. Without `hashAlgorithm` its usual ones are tried. */
+  /** One public key. Without `hashAlgorithm` the key's default hashes are tried. */
   | { key: VerifyingKey; spki: Bytes; hashAlgorithm?: HashAlgorithm }
-  /** Holders of certificates of one's own authorities. */
+  /** A pinned certificate, or one issued by a private CA. */
   | { certificate: CertificateSigner }
 
 /** `cosign.certificate` of a policy: `createCertificateSigner` reads it. */
 export interface CertificateSigner {
-  /** The one certificate that counts; without anchors its key is all that counts. */
+  /** The pinned certificate. Without anchors only its public key is used. */
   leaf?: Certificate
-  /** From that certificate to an anchor, verified but for the time. */
+  /** From `leaf` to an anchor, verified except for time. */
   chain?: readonly Certificate[]
   anchors: readonly Certificate[]
   intermediates: readonly Certificate[]
 }
 
-/** How many independent witnesses a signature needs. They belong to the trusted root; a bundle never chooses them. */
+/**
+ * How many distinct services must attest a signature. Set by the trusted root, never by a Sigstore
+ * bundle.
+ */
 export interface Thresholds {
   /** Entries of known transparency logs. */
   logs: number
-  /** Times from a log's promise or from a timestamp authority. Zero: the current time counts when there is none. */
+  /** Signing times from a SET or a TSA. With zero, the current time is the fallback. */
   times: number
   /** Signed certificate timestamps. */
   certificateLogs: number
 }
 
-/** A bundle that was parsed before: a large one takes long, and every attestor that asks verifies it. */
+/** A Sigstore bundle's parsed JSON, shared by attestors because large ones are slow to parse. */
 export interface OpenedBundle {
   json: JsonValue
-  /** What its DSSE envelope holds; undefined for a message signature. */
+  /** Its decoded DSSE envelope; undefined for a message signature. */
   envelope?: Envelope
 }
 
-/** What was signed. A digest is enough for a statement about it; a signature over a message needs its bytes or `verifyDigest`. */
+/**
+ * The signed artifact. A digest is enough for an in-toto statement; a message signature needs the
+ * bytes or `verifyDigest`.
+ */
 export type Artifact =
   | { bytes: Bytes }
   | {
@@ -60,7 +66,9 @@ export type Artifact =
       ) => boolean
     }
 
-/** A verdict is a value. `rejected`: we know, no. `inconclusive`: we could not tell. */
+/**
+ * The verdict on a signature. `rejected` is definite; `inconclusive` means an error prevented one.
+ */
 export type BundleVerdict =
   | {
       status: 'verified'
@@ -68,25 +76,25 @@ export type BundleVerdict =
       signer: string
       /** The in-toto statement that was signed, for DSSE. */
       statement?: Bytes
-      /** Milliseconds: every time the signature was seen at. */
+      /** The signing times that were used, epoch milliseconds. */
       times: readonly number[]
     }
   | { status: 'rejected'; reason: string }
   | { status: 'inconclusive'; error: AdmissionError }
 
-/** A transparency log whose entries count. */
+/** A trusted transparency log (Rekor). */
 export interface TransparencyLog extends Window {
   id: Bytes
-  /** First four bytes of what its checkpoint signatures begin with. */
+  /** The four-byte key hint that starts its checkpoint signatures. */
   hint: Bytes
-  /** What its checkpoints are signed as: its address without the scheme. Undefined: any name. */
+  /** The name on its checkpoints: its URL without the scheme. Undefined accepts any name. */
   name: string | undefined
   key: VerifyingKey
   /** SubjectPublicKeyInfo. */
   spki: Bytes
 }
 
-/** Whom signatures are verified against, and how many of each have to have seen one. */
+/** The trusted logs and authorities, and how many of each a signature needs. */
 export interface Trust {
   logs: readonly TransparencyLog[]
   issuers: readonly Issuer[]

@@ -7,7 +7,7 @@ import { DerReader, malformed, smallInteger, timeOf } from './reader.ts'
 
 /** A parsed certificate. Nothing about it is verified. */
 export interface Certificate extends Extensions {
-  /** All of it, as received: what trust stores compare. */
+  /** The whole certificate as received; trust stores compare these bytes. */
   der: Bytes
   /** The signed part, as received. */
   tbs: Bytes
@@ -15,7 +15,7 @@ export interface Certificate extends Extensions {
   serial: Bytes
   issuer: Name
   subject: Name
-  /** First and last valid instant, milliseconds since the epoch; both ends belong to it. */
+  /** The validity period in epoch milliseconds, both ends inclusive. */
   notBefore: number
   notAfter: number
   /** SubjectPublicKeyInfo. */
@@ -64,7 +64,7 @@ function parseTbs(reader: DerReader) {
     throw malformed('validity is broken')
   const subject = parseName(reader.next(TAG.sequence), 'subject')
   const spki = reader.next(TAG.sequence).whole
-  // Unique identifiers, which nobody writes any more.
+  // Skip the obsolete issuerUniqueID and subjectUniqueID.
   reader.optional(0x81)
   reader.optional(0x82)
   const field = reader.optional(0xa3)

@@ -6,7 +6,7 @@ import { signatureAlgorithmOf } from './algorithm.ts'
 import type { Certificate } from './certificate.ts'
 import { printName } from './name.ts'
 
-/** Purpose that stands for all purposes. */
+/** anyExtendedKeyUsage. */
 const ANY_PURPOSE = '2.5.29.37.0'
 
 /** True when the signature over the message verifies under this key and exactly this algorithm. Throws `KEY_INVALID` for the key. */
@@ -21,7 +21,7 @@ export async function verifyUnder(
   return verified?.scheme === scheme && verified.hash === hash
 }
 
-/** Imported keys for as long as the certificate they stand in is kept: those of trust anchors are asked again and again. */
+/** Imported keys, cached for the life of their certificate object: anchors are used repeatedly. */
 const imported = {
   RSASSA_PKCS1_V1_5: new WeakMap<Bytes, VerifyingKey>(),
   RSASSA_PSS: new WeakMap<Bytes, VerifyingKey>(),
@@ -62,20 +62,21 @@ export function whyNotAuthority(certificate: Certificate, depth: number): string
   return unhandled.length > 0 ? `${name} has extension ${unhandled[0]}, not supported` : undefined
 }
 
-/** True for a certificate that is issued by the name it carries: a root. */
+/** True when issuer and subject are the same name, as in a root. */
 export function isSelfIssued({ issuer, subject }: Certificate): boolean {
   return equal(issuer.der, subject.der)
 }
 
-/** True when every certificate is valid at this instant; both ends of a validity belong to it. */
+/** True when every certificate is valid at this instant, bounds included. */
 export function areValidAt(chain: readonly Certificate[], at: number): boolean {
   return chain.every(({ notBefore, notAfter }) => notBefore <= at && at <= notAfter)
 }
 
 /**
- * A chain from the leaf to a trust anchor, leaf and anchor included, or undefined when there is none: names and signatures fit, issuers
- * are authorities for the depth, and an intermediate that limits its purposes allows this one. Validity is the caller's question.
- * At most `MAX_CERTIFICATES` long. Throws `SIGNATURE_MALFORMED` after `MAX_CHAIN_CHECKS` signatures without an answer.
+ * A chain from the leaf to a trust anchor, leaf and anchor included, or undefined when there is
+ * none: names and signatures fit, issuers are authorities for the depth, and an intermediate that
+ * limits its purposes allows this one. The caller checks validity periods. At most
+ * `MAX_CERTIFICATES` long. Throws `SIGNATURE_MALFORMED` after `MAX_CHAIN_CHECKS` signature checks.
  */
 export async function buildChain(
   leaf: Certificate,
@@ -107,7 +108,7 @@ export async function buildChain(
   return extend([leaf])
 }
 
-/** What a chain is built from. */
+/** The candidate certificates for building a chain. */
 export interface CertificatePool {
   /** Certificates that came with the signature: untrusted. */
   intermediates: readonly Certificate[]

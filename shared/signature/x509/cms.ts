@@ -67,15 +67,17 @@ export function parseSignedData(bytes: Bytes): SignedData {
   }
 }
 
-/** What a SignedData is signed by, once everything the signature covers was checked; or why it is not. */
+/** The verified signer of a SignedData, or why verification failed. */
 export type SignedDataCheck =
   | { valid: true; signer: Certificate }
   | { valid: false; reason: string }
 
 /**
- * Whether the signer's certificate, which must be in the SignedData unless it is pinned, signed the content: the message digest is the
- * content's, the content type is the signed one, and the signing certificate is the one the signed attributes name (ESS
- * signing-certificate-v2, RFC 5035), without which only a pinned one is certain. That the certificate is trusted is the caller's question.
+ * Whether the signer's certificate, which must be in the SignedData unless it is pinned, signed the
+ * content: the message digest is the content's, the content type is the signed one, and the signing
+ * certificate is the one the signed attributes name (ESS signing-certificate-v2, RFC 5035), an
+ * attribute that is optional only with a pinned certificate. The caller decides whether the
+ * certificate is trusted.
  */
 export async function checkSignedData(
   data: SignedData,
@@ -138,7 +140,7 @@ function parseSigner(content: Bytes): SignerInfo {
   return {
     id,
     hash,
-    // Signed as the SET it is, sent under the tag of its field: only the tag differs.
+    // The signature covers them with the SET tag, not the implicit tag that they are sent with.
     signedAttributes: concat(Uint8Array.of(TAG.set), signed.whole.subarray(1)),
     attributes: parseAttributes(signed.content),
     algorithm,

@@ -27,7 +27,7 @@ export interface GeneralName {
   other?: Bytes
 }
 
-/** What a certificate's extensions say. A field is undefined when the extension is not there. */
+/** A certificate's parsed extensions. A field is undefined when its extension is absent. */
 export interface Extensions {
   basicConstraints?: { critical: boolean; ca: boolean; pathLength?: number }
   keyUsage?: { critical: boolean; usages: ReadonlySet<KeyUsage> }
@@ -41,17 +41,22 @@ export interface Extensions {
   ocspUrls?: readonly string[]
   /** URLs of the issuer's certificate. */
   issuerUrls?: readonly string[]
-  /** Nobody has to ask whether this certificate, an OCSP responder's, is revoked (RFC 6960 section 4.2.2.2.1). */
+  /** Exempts an OCSP responder from revocation checks (RFC 6960 section 4.2.2.2.1). */
   ocspNoCheck?: true
-  /** Extensions this reader does not act on although a verifier must: critical ones, and name constraints in any case. */
+  /**
+   * OIDs that a verifier must honour but this one cannot: unknown critical extensions, and name
+   * constraints even when not critical.
+   */
   unhandled: readonly string[]
-  /** The value of every extension by its dotted object identifier, for readers of those that are not general. */
+  /** Every extension's raw value by dotted OID, for specific ones such as Fulcio's and SCTs. */
   values: ReadonlyMap<string, Bytes>
 }
 
 type Mutable = { -readonly [K in keyof Extensions]: Extensions[K] }
 
-/** Critical extensions that restrict nothing a signature check relies on: policies are for people to read. */
+/**
+ * Safe to ignore even when critical: certificatePolicies restricts nothing that is checked here.
+ */
 const HARMLESS = new Set(['2.5.29.32'])
 const NAME_CONSTRAINTS = '2.5.29.30'
 
@@ -143,7 +148,10 @@ export function readExtensions(reader: DerReader, what = 'a certificate'): reado
   })
 }
 
-/** What the extensions of a certificate say. Throws `SIGNATURE_MALFORMED` like `readExtensions`, and for values that are broken. */
+/**
+ * Parses a certificate's extensions. Throws `SIGNATURE_MALFORMED` like `readExtensions`, and for
+ * values that are broken.
+ */
 export function parseExtensions(reader: DerReader): Extensions {
   const unhandled: string[] = []
   const values = new Map<string, Bytes>()

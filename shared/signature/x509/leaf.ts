@@ -2,7 +2,7 @@ import type { Certificate } from './certificate.ts'
 import type { KeyUsage } from './extensions.ts'
 import { printName } from './name.ts'
 
-/** Usages no certificate may have that signs artifacts or timestamps. */
+/** Key usages forbidden in a certificate that signs artifacts or timestamps. */
 const FORBIDDEN_USAGES: readonly KeyUsage[] = [
   'keyEncipherment',
   'dataEncipherment',
@@ -13,13 +13,16 @@ const FORBIDDEN_USAGES: readonly KeyUsage[] = [
   'decipherOnly',
 ]
 
-/** Key usage for signatures of code (RFC 5280 section 4.2.1.12). */
+/** Extended key usage for code signing (RFC 5280 section 4.2.1.12). */
 export const CODE_SIGNING = '1.3.6.1.5.5.7.3.3'
 
-/** Key usage for timestamps (RFC 3161 section 2.3). */
+/** Extended key usage for timestamps (RFC 3161 section 2.3). */
 export const TIME_STAMPING = '1.3.6.1.5.5.7.3.8'
 
-/** Why a certificate may not sign timestamps, or undefined when it may: its only purpose, and a critical one. */
+/**
+ * Why a certificate may not sign timestamps, or undefined. Timestamping must be its only extended
+ * key usage, and critical.
+ */
 export function whyNotTimestamper(certificate: Certificate): string | undefined {
   const fault = whyNotLeaf(certificate)
   if (fault !== undefined) return fault
@@ -28,7 +31,10 @@ export function whyNotTimestamper(certificate: Certificate): string | undefined 
   return `${printName(certificate.subject)} is not for timestamps only`
 }
 
-/** Why a certificate may not end a chain that signs artifacts or timestamps, or undefined when it may. */
+/**
+ * Why a certificate may not be the leaf of a chain that signs artifacts or timestamps, or undefined
+ * when it may.
+ */
 export function whyNotLeaf({
   basicConstraints,
   keyUsage,

@@ -46,7 +46,7 @@ export function parseName(element: DerElement, what: string): Name {
   return { der: element.whole, rdns }
 }
 
-/** `CN=…, O=…` with control characters and separators escaped, for people. */
+/** `CN=…, O=…` with control characters and separators escaped, for display. */
 export function printName({ rdns }: Name): string {
   const print = ({ type, value }: NameAttribute) => {
     const shown = value.replace(/[\\,+=]/g, '\\$&').replace(/[^\x20-\x7e\u00a0-\uffff]/g, '?')
@@ -67,7 +67,10 @@ function parseAttribute(reader: DerReader, what: string): NameAttribute {
   return { type, value: textOf(value, what) }
 }
 
-/** String types with one spelling per text are decoded; every other value is its bytes in hexadecimal, which no policy text equals. */
+/**
+ * Decodes UTF-8 and ASCII string types. Any other value becomes `#` and its hex, which matches no
+ * ordinary policy value.
+ */
 function textOf({ tag, content, whole }: DerElement, what: string): string {
   switch (tag) {
     case 0x0c:

@@ -8,7 +8,7 @@ export class DerReader {
   readonly #what: string
   #at = 0
 
-  /** A reader of what `content` is made of; `what` names it in messages. */
+  /** A reader of the elements in `content`; `what` names it in messages. */
   constructor(content: Bytes, what: string) {
     const elements = readDer(content)
     if (elements === undefined) throw malformed(`${what} is not strict DER`)
@@ -123,7 +123,7 @@ export function calendarTime(text: string, what: string): number {
   return ms
 }
 
-/** The bytes as characters, one each; what is not ASCII never matches anything a caller looks for. */
+/** Decodes one character per byte. Non-ASCII input simply fails the callers' comparisons. */
 export function ascii(bytes: Bytes): string {
   let text = ''
   for (const byte of bytes) text += String.fromCharCode(byte)

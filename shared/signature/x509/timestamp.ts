@@ -20,15 +20,15 @@ import {
 
 const TST_INFO = '1.2.840.113549.1.9.16.1.4'
 
-/** The baseline policy of RFC 3628 and the accuracy that is part of it, for tokens that say none (section 5.2). */
+/** The baseline policy of RFC 3628 and its accuracy (section 5.2), for tokens that state none. */
 const BASELINE_POLICY = '0.4.0.2023.1.1'
 const BASELINE_ACCURACY_MS = 1000
 
-/** When something existed, as a trusted timestamp authority says, or why it does not say so. */
+/** The time range that a trusted timestamp proves, or why verification failed. */
 export type TimestampCheck =
   | {
       valid: true
-      /** The time the authority gives, less and more its accuracy, milliseconds since the epoch. */
+      /** The token's time minus and plus its accuracy, epoch milliseconds. */
       earliest: number
       latest: number
       /** The authority's certificates up to the trusted one. */
@@ -65,7 +65,7 @@ export interface TimestampToken {
   data: SignedData
   hash: HashAlgorithm | undefined
   imprint: Bytes
-  /** The time the authority gives, and that less and more its accuracy, milliseconds since the epoch. */
+  /** `genTime`, then that time minus and plus its accuracy, epoch milliseconds. */
   time: number
   earliest: number
   latest: number
@@ -78,8 +78,9 @@ export function openTimestamp(token: Bytes): TimestampToken {
 }
 
 /**
- * Whether a certificate for timestamps signed the token and it is about `message`: the pinned certificate, else the one in the token, of
- * which the caller has to ask whether it is trusted. Throws `KEY_INVALID` for a key outside the algorithm table.
+ * Verifies that the token covers `message` and is signed by a timestamping certificate: the pinned
+ * one, or else the embedded one, whose chain the caller must verify. Throws `KEY_INVALID` for an
+ * unsupported key.
  */
 export async function checkSigner(
   { data, hash, imprint, authority }: TimestampToken,
@@ -128,7 +129,7 @@ function parseInfo(data: SignedData): TimestampToken {
     hash,
     imprint: digest,
     time,
-    // Outwards, so that less than a millisecond never moves a time into a validity.
+    // Rounded outwards, so that rounding never moves a time into a validity period.
     earliest: Math.floor(time - margin),
     latest: Math.ceil(time + margin),
     ...(authority === undefined ? {} : { authority: authorityName(authority.content) }),
@@ -140,7 +141,7 @@ function authorityName(content: Bytes): Name {
   return parseName(new DerReader(directory.content, 'TSTInfo authority').next(TAG.sequence), 'tsa')
 }
 
-/** RFC 3161 allows a fraction of any length without trailing zeros; milliseconds and less as a fraction of one. */
+/** Fractional epoch milliseconds. RFC 3161 allows fractions of a second without trailing zeros. */
 function genTime(content: Bytes): number {
   const text = ascii(content)
   const fraction = /^\d{14}(?:\.(\d{0,8}[1-9]))?Z$/.exec(text)

@@ -90,7 +90,7 @@ function printSelect({ operand, field, test }: SelectNode): string {
   return test ? `has(${text})` : text
 }
 
-/** What stands before a dot or a bracket; numbers in brackets, so that the dot is not taken for theirs. */
+/** The receiver of a selection or index. Numbers get parentheses, or the dot would be decimal. */
 function printTarget(node: Node): string {
   const text = printAt(node, LEVEL.operand)
   return isNumber(node) ? `(${text})` : text

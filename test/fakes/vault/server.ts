@@ -4,7 +4,7 @@ import { createServer as createTlsServer } from 'node:https'
 import { bodyOf, closeServer, listenLocally } from '#functions/local/loopback.ts'
 import { type TransitCall, TransitKey, VaultError } from './store.ts'
 
-/** Something that goes wrong on purpose. */
+/** A fault to inject. */
 export type VaultFault =
   | { kind: 'status'; status: number; times: number; location?: string }
   | { kind: 'body'; body: string }
@@ -22,7 +22,7 @@ export interface VaultEmulatorOptions {
   tls?: { cert: string; key: string }
 }
 
-/** What a request of the emulator was. */
+/** A recorded request. */
 export interface VaultRequest {
   method: string
   path: string
@@ -105,7 +105,7 @@ async function handle(
   }
 }
 
-/** Waits, throws, or says true when the response is over. */
+/** Applies the injected fault. Returns true when that has ended the response. */
 async function misbehave(response: ServerResponse, { fault }: State): Promise<boolean> {
   switch (fault?.kind) {
     case undefined:
@@ -211,7 +211,7 @@ function found({ keys }: State, name: string, absent: VaultError): TransitKey {
   return key
 }
 
-/** As the API reads it: the hash in the path counts before that in the body. */
+/** As in Vault, a hash algorithm in the path overrides one in the body. */
 function toCall(body: Body, urlAlgorithm: string | undefined): TransitCall {
   const input = Buffer.from(text(body, 'input', ''), 'base64')
   if (body.prehashed !== undefined && typeof body.prehashed !== 'boolean') {

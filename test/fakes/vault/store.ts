@@ -52,7 +52,7 @@ interface Version {
   privateKey?: KeyObject
 }
 
-/** What sign and verify are asked, after the names of the API. */
+/** The parameters of the sign and verify endpoints. */
 export interface TransitCall {
   input: Buffer
   prehashed: boolean
@@ -158,7 +158,7 @@ export class TransitKey {
   }
 
   #sign(key: KeyObject, call: TransitCall): Buffer {
-    // The digest too, when it is told that this is one: the key hashes whatever it is given.
+    // Ed25519 ignores `prehashed` and signs a digest like any other message.
     if (this.type === 'ed25519') return sign(null, call.input, key)
     const { digest, scheme } = this.#digest(call)
     return signDigest(key, scheme, digest)

@@ -26,7 +26,7 @@ async function registryWith(auth: RegistryAuth): Promise<LocalRegistry> {
   return registry
 }
 
-/** What every request to a registry carried as Authorization. */
+/** The Authorization header of every request to a registry. */
 function authorizations(registry: LocalRegistry): (string | undefined)[] {
   return registry.requests.map(({ headers }) => headers.authorization)
 }

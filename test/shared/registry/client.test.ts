@@ -425,7 +425,9 @@ describe('referrers', () => {
       ...good,
       digest: `sha256:${String(n).padStart(64, '0')}`,
     }))
-  /** What a registry says of the referrers that answers each request with the next of these bodies, the last one from then on. */
+  /**
+   * Lists referrers from a registry that responds with these bodies in turn, repeating the last.
+   */
   const listedAs = async (bodies: readonly string[], link = '<?again>; rel=next') => {
     const registry = await start()
     const headers = { 'content-type': OCI_INDEX, link }

@@ -13,7 +13,7 @@ afterEach(() => {
 
 const CHUNK = new Uint8Array(16 * 1024)
 
-/** A client whose every request is answered by `fetch`, at a host nobody asks the DNS for. */
+/** A client whose requests all go to `fetch`; its host name is never resolved. */
 function answeredBy(fetch: FetchPort, callTimeoutMs = 5000) {
   return createRegistryClient({
     fetch,

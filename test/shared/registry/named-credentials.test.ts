@@ -12,7 +12,7 @@ const login = { username: 'user', password: 's3cr3t' }
 const TEAM: CredentialNames = { secrets: ['team'], providers: [] }
 const OTHER: CredentialNames = { secrets: ['other'], providers: [] }
 
-/** A registry that lets nobody in but `login`, with one image. */
+/** A registry with one image that accepts only `login`. */
 async function locked(kind: RegistryAuth['kind']): Promise<LocalRegistry> {
   const registry = await start({ auth: { kind, ...login } })
   await pushImage(target(registry, login), { text: 'one', tag: 'v1' })

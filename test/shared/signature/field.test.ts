@@ -22,7 +22,7 @@ import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { ISSUER, type Json, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
 import { keyPair, openStage, pemOf, type Stage } from './setup.ts'
 
-/** What happened to people, by its number in the list of cases: rows that say what has to come out. */
+/** Problems that users have met in the field, each with its expected result. */
 
 const world = new SigstoreWorld()
 const root = JSON.stringify(world.trustedRoot())

@@ -60,7 +60,7 @@ export async function attestorOf(
   return createCosignKeyAttestor({ name: 'release', data: pemOf(publicKey), ...hash })
 }
 
-/** A KMS nobody should ask. */
+/** A KMS that must not be called. */
 export const NO_KMS: KmsPort = {
   getPublicKey: () => Promise.reject(new TypeError('asked KMS')),
   verify: () => Promise.reject(new TypeError('asked KMS')),

@@ -119,7 +119,7 @@ describe.each([
     const hex = image.descriptor.digest.slice(7)
     const statement = { subject: [{ name: 'x', digest: { sha256: hex }, annotations }] }
     const layer = await attestationLayer(image, ours, { ...PROVENANCE, statement })
-    // What stands beside the signature is anybody's who may push.
+    // Anyone with push access can change unsigned metadata.
     const layerAnnotations = { ...layer.annotations, stage: 'ci' }
     await pushAttestationTag(stage.target, image.descriptor.digest, [
       { ...layer, annotations: layerAnnotations },

@@ -83,9 +83,9 @@ const CHAIN = pemOf([middle.der, ca.der])
 interface Material {
   attestor: () => Promise<Attestor>
   signer: Signer
-  /** Made by somebody, or seen by somebody, else. */
+  /** Produced by another signer, log or authority. */
   wrong: Signer
-  /** What is said of it, in every layout. */
+  /** The expected reason, in every layout. */
   says: string
 }
 

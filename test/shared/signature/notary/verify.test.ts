@@ -779,7 +779,7 @@ describe('levels', () => {
 
 describe('revocation', () => {
   type Asked = { chain: readonly Certificate[]; signedAt: number | undefined }
-  /** Says these one after the other, and who asked. */
+  /** A revocation source that returns these statuses in turn and records its calls. */
   const source = (...statuses: RevocationStatus['status'][]) => {
     const asked: Asked[] = []
     const status = async (chain: readonly Certificate[], signedAt?: number) => {

@@ -38,7 +38,7 @@ interface Asked {
   now?: number
   issuer?: Minted
   certificate?: Minted
-  /** What is where a delta CRL should be, by its URL. */
+  /** Delta CRL responses by URL. */
   delta?: (urls: readonly string[]) => Uint8Array
 }
 
@@ -285,7 +285,7 @@ describe('a delta CRL', () => {
     const found = await list(base(options), there ? { delta: () => there } : {})
     const reason = found.status === 'revoked' ? found.reason : said(found)
     expect(reason).toBe(expected)
-    // What was said of the delta CRL alone ends with it.
+    // A status that comes from the delta CRL alone expires with it.
     if (found.status === 'good') expect(found.until).toBe(until)
   })
 

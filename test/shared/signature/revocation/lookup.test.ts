@@ -48,7 +48,7 @@ const crl = (revoked: Parameters<typeof mintCrl>[0]['revoked'] = []) =>
 /** What hosts answer with: bytes, a status, or nothing at all. */
 type Answers = Record<string, Uint8Array | number | Response | 'nothing' | undefined>
 
-/** An outside world that answers, and who was asked. */
+/** Fake OCSP and CRL hosts that record their requests. */
 function world(answers: Answers) {
   const asked: string[] = []
   const fetch: FetchPort = async (url, init) => {

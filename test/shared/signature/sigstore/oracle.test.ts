@@ -18,7 +18,7 @@ import { AT, judgeBundle } from './setup.ts'
 
 const world = new SigstoreWorld()
 
-/** What the library says; it throws for every no. */
+/** The verdict of `@sigstore/verify`, which throws to reject. */
 function theirVerdict(bundle: Json, root: Json): 'verified' | 'rejected' {
   const material = toTrustMaterial(TrustedRoot.fromJSON(root), () => {
     throw new TypeError('no key is configured')

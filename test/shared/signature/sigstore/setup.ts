@@ -12,7 +12,7 @@ export const AT = SIGNED_AT * 1000
 /** The identity that everybody signs as. */
 export const IDENTITY: Identity = { issuer: ISSUER, subject: SUBJECT }
 
-/** What comes of a bundle over the usual artifact against a trusted root, both documents. */
+/** Verifies a Sigstore bundle over the default artifact against a trusted root, both as JSON. */
 export async function judgeBundle(
   bundle: Json,
   root: Json,

@@ -20,7 +20,7 @@ import { type BundleOptions, type Json, SigstoreWorld } from '#test/fakes/sigsto
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
 import { AT, judgeBundle, refused } from './setup.ts'
 
-/** What is stamped, and when. */
+/** The timestamped bytes and their time. */
 const SIGNATURE = utf8('a signature') as Bytes
 const digits = (ms: number) =>
   `${new Date(ms).toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`

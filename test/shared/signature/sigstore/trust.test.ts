@@ -29,7 +29,7 @@ import { AT, IDENTITY, refused } from './setup.ts'
 
 const world = new SigstoreWorld()
 const ROOT = JSON.stringify(world.trustedRoot())
-/** Of a Sigstore whose keys are all others. */
+/** From a Sigstore instance with different keys. */
 const FOREIGN = JSON.stringify(new SigstoreWorld().trustedRoot())
 const pem = (...ders: Uint8Array[]) => ders.map((each) => pemOf({ der: each as Bytes })).join('')
 const keyPem = (pair: ReturnType<typeof newPair>) =>
