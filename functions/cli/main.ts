@@ -5,18 +5,18 @@ import { run } from './program.ts'
 
 /** The entry of the `countersign` executable: the only file of the command line that touches the process. */
 const stop = new AbortController()
-// The AWS SDK would warn about Node 20 on every run; which Node this program needs, its package says.
+// The AWS SDK would warn about Node 20 on every run; package.json states the supported versions.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
 
-// Whoever reads may stop early, as `| head` does; that is no fault.
+// A reader that closes the pipe early, as `| head` does, is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
   process.exit()
 })
 
-/** Standard input, opened when it is first asked for. It ends when the process is told to stop. */
+/** Standard input, opened lazily. It ends on SIGINT or SIGTERM. */
 async function* standardInput(): AsyncGenerator<Uint8Array> {
   const { stdin } = process
   stop.signal.addEventListener('abort', () => stdin.destroy())
@@ -27,7 +27,7 @@ async function* standardInput(): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Prints on a stream; a terminal is shown what it would otherwise act on. */
+/** A writer for the stream that escapes control characters if it is a terminal. */
 function printOn(stream: NodeJS.WriteStream): (text: string) => void {
   return (text) => void stream.write(stream.isTTY ? forTerminal(text) : text)
 }

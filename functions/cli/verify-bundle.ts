@@ -23,7 +23,7 @@ interface VerifyBundleOptions {
   trustedRoot?: string
 }
 
-/** The artifact, bytes: it is hashed in memory. */
+/** Size limit of the artifact, which is hashed in memory. */
 const MAX_ARTIFACT_BYTES = 2 ** 30
 
 /** `countersign verify-bundle`: the verify protocol of the Sigstore client conformance suite. */
@@ -89,7 +89,7 @@ async function signerOf(options: VerifyBundleOptions): Promise<SigstoreSigner> {
   return { identity: await createIdentityMatcher([{ subject, issuer }]) }
 }
 
-/** A file of the name, else the digest it spells. */
+/** Reads the argument as a `sha256:` digest if it is one, and as a file name otherwise. */
 async function artifactOf(named: string): Promise<Artifact> {
   const [, hex] = /^sha256:([0-9a-f]{64})$/.exec(named) ?? []
   const value = hex === undefined ? undefined : fromHex(hex)
@@ -97,7 +97,10 @@ async function artifactOf(named: string): Promise<Artifact> {
   return { digest: { algorithm: 'sha256', value }, verifyDigest: verifyDigestOf }
 }
 
-/** Neither WebCrypto nor node:crypto verifies over a digest; Ed25519 hashes the message itself, so nobody can. */
+/**
+ * Verifies over a precomputed digest, which neither WebCrypto nor node:crypto offers. Impossible
+ * for Ed25519, which needs the message itself.
+ */
 const verifyDigestOf: NonNullable<Extract<Artifact, { digest: unknown }>['verifyDigest']> = (
   publicKey,
   _algorithm,

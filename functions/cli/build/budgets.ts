@@ -13,7 +13,10 @@ export interface BundleBudget {
   loadMs?: number
 }
 
-/** Most that a bundle may weigh and take. A cold start pays for what is loaded, not for what lies beside it; a Worker is uploaded whole. */
+/**
+ * Size and load-time limits per function bundle. A Lambda cold start pays only for eagerly loaded
+ * code, not for lazy chunks; a Worker is uploaded whole.
+ */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   'lambda/validate': { eagerBytes: 150 * KB, loadMs: 30 },
   'lambda/mutate': { eagerBytes: 400 * KB, loadMs: 80 },
@@ -21,17 +24,17 @@ export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   worker: { totalBytes: 1000 * KB },
 }
 
-/** A bundle beside its budget. */
+/** A function bundle's measurements, compared with its budget. */
 export interface Measured extends BundleReport {
   /** Milliseconds to import it in a fresh process; undefined where it was not measured. */
   loadMs?: number
-  /** What is over its budget, in words; empty when all is well. */
+  /** One message per exceeded limit. */
   over: readonly string[]
 }
 
 /** Fresh processes per bundle. */
 const RUNS = 12
-/** More of them while the result is over the budget: one disturbed process must not decide. */
+/** Upper bound on runs while the result is over budget, so that noise does not fail a build. */
 const MAX_RUNS = 60
 
 /** The report with its load time measured (Lambda bundles only) and compared with its budget. */
@@ -67,7 +70,7 @@ export function kilobytes(bytes: number): string {
   return `${Math.round(bytes / KB)} KB`
 }
 
-/** Compiles and runs some code that never changes, then imports the module: how long the one took says how fast the machine is. */
+/** Times a fixed workload (the yardstick for the machine's speed), then the module's import. */
 const SCRIPT = `
 import vm from 'node:vm'
 const code = Array.from({ length: 400 }, (_, i) =>
@@ -81,12 +84,13 @@ console.log(JSON.stringify({ yardstickMs, ms: performance.now() - started }))
 process.exit()
 `
 
-/** What the yardstick takes on the machine that the budgets were set on: there the validate function loaded in 25 ms. */
+/** The yardstick's time on the reference machine, where the validate function loaded in 25 ms. */
 const YARDSTICK_MS = 5.8
 
 /**
- * Milliseconds to import a module in a fresh process of this Node, as if on the machine that the budgets were set on: the median of
- * several runs, each by what the yardstick took in the same process. More runs while that is over the limit.
+ * Milliseconds to import a module in a fresh Node process, normalised to the reference machine: the
+ * median of several runs, each scaled by the yardstick's time in the same process. Adds runs while
+ * the result exceeds `limit`.
  */
 export async function coldLoadMs(entry: string, limit = 0): Promise<number> {
   const url = pathToFileURL(path.resolve(entry)).href
@@ -98,7 +102,7 @@ export async function coldLoadMs(entry: string, limit = 0): Promise<number> {
       ['--input-type=module', '-e', SCRIPT, url],
       { env: {} },
     )
-    // The last line is the script's own.
+    // The module may print too; the script's result is the last line.
     const text = stdout.trim().split('\n').at(-1) ?? ''
     const { ms, yardstickMs } = JSON.parse(text) as { ms: number; yardstickMs: number }
     yardsticks.push(ms / yardstickMs)

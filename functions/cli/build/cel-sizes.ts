@@ -5,21 +5,21 @@ import { build } from 'esbuild'
 import { packageRoot } from '../common/package.ts'
 import { coldLoadMs, kilobytes } from './budgets.ts'
 
-/** What running checked expressions takes, without parser and checker. */
+/** Builds of the CEL runtime alone, without parser and checker. */
 export type CelBundleName = 'cel/core' | 'cel/regex' | 'cel/all'
 
-/** Such a bundle beside its budget. */
+/** A CEL runtime bundle's measurements, compared with its budget. */
 export interface CelBundle {
   name: CelBundleName
   /** Minified code. */
   bytes: number
-  /** Milliseconds to import it in a fresh process, the regex engine started; the best of several. */
+  /** Milliseconds to import it and initialise its regex engine, as `coldLoadMs` measures them. */
   loadMs: number
-  /** What is over its budget, in words. */
+  /** One message per exceeded limit. */
   over: readonly string[]
 }
 
-/** Most that each may weigh and take: bytes and milliseconds. */
+/** Size and load-time limits per CEL runtime bundle. */
 export const CEL_BUDGETS: Readonly<Record<CelBundleName, { bytes?: number; loadMs: number }>> = {
   'cel/core': { bytes: 60_000, loadMs: 40 },
   'cel/regex': { bytes: 85_000, loadMs: 40 },
@@ -32,19 +32,22 @@ const CORE = `${PLAN}export { toJson } from './run/to-json.ts'\nexport { coreLib
 const REGEX =
   "import { loadRegex } from './regex/load.ts'\nexport const regex = await loadRegex()\n"
 
-/** By bundle: what it is made of. All libraries is more than any one policy uses, so that functions load them apart. */
+/**
+ * The entry module of each build. `cel/all` is more than any one policy uses, which is why
+ * functions load libraries on demand.
+ */
 const ENTRIES: Readonly<Record<CelBundleName, string>> = {
   'cel/core': CORE,
   'cel/regex': `${CORE}${REGEX}`,
   'cel/all': `${CORE}${REGEX}export { kubernetesLibrary } from './library/tiers/kyverno.ts'\n`,
 }
 
-/** Every CEL bundle, measured one after the other; nothing of them is left. */
+/** Builds and measures each CEL runtime bundle in turn, in a temporary folder. */
 export async function measureCelBundles(): Promise<CelBundle[]> {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-cel-'))
   try {
     const measured: CelBundle[] = []
-    // The names are those of the entries.
+    // Object.keys widens the key type to string.
     for (const name of Object.keys(ENTRIES) as CelBundleName[]) {
       const code = await bundled(ENTRIES[name])
       const entry = path.join(folder, `${path.basename(name)}.mjs`)
@@ -58,7 +61,7 @@ export async function measureCelBundles(): Promise<CelBundle[]> {
   }
 }
 
-/** The measures compared with the budget. */
+/** Compares the measurements with the budget. */
 export function compareCel(measured: Omit<CelBundle, 'over'>): CelBundle {
   const budget = CEL_BUDGETS[measured.name]
   const over: string[] = []

@@ -5,8 +5,8 @@ import { AdmissionError } from '#shared/errors.ts'
 import { policyKey } from '#shared/policy/types.ts'
 
 /**
- * The deployment of these clusters alone: with no token, policy or setting of any other in it. Throws `CONFIG_INVALID` with every name that
- * the config does not have.
+ * Restricts a deployment to these clusters, dropping the tokens, policies and settings of all
+ * others. Throws `CONFIG_INVALID` listing every unknown name.
  */
 export async function onlyClusters(
   { config, policies }: Deployment,

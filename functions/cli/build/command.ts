@@ -26,7 +26,9 @@ interface BuildCommandOptions {
   output: Format
 }
 
-/** `countersign build`: config and policies, checked, to bundles that hold everything they need. */
+/**
+ * `countersign build`: validates config and policies, and builds self-contained function bundles.
+ */
 export function buildCommand(cli: Cli): Command {
   return new Command('build')
     .description('Check config and policies and build the Lambda and Worker bundles around them.')
@@ -51,7 +53,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   if (deployment.config.policyBundle?.source.kind === 'r2') io.err(`${R2_NOTE}\n`)
   const reports = await writeBundles(deployment, options.out)
   const bundles: Measured[] = []
-  // One after the other: two cold loads at once would measure each other.
+  // Sequential, because concurrent cold loads would skew each other's timings.
   for (const report of reports) {
     bundles.push(options.budgets ? await measure(report) : compare(report))
   }
@@ -76,7 +78,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
 const R2_NOTE =
   'policyBundle.r2 is for the Worker: the Lambda functions cannot read it, and count as functions without a bundle'
 
-/** The deployment with its keys, fetched with the credentials of whoever builds. */
+/** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
 async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
   const { pinKeys } = await import('../common/pin-keys.ts')
   const deployment = await pinKeys(read, { kms: kmsFrom({ env: io.env }), now: Date.now })
@@ -98,7 +100,7 @@ async function writeBundles(deployment: Deployment, outDir: string): Promise<Bun
   }
   const begun = await missingFolders(outDir)
   try {
-    // Before anything is bundled, which takes a while.
+    // Fail on an unwritable folder before the slow bundling step.
     await makeFolder(outDir)
     return await bundleFunctions({ deployment, outDir })
   } catch (thrown) {
@@ -114,7 +116,7 @@ interface BuildData {
   deployment: string
   policies: readonly string[]
   clusters: readonly string[]
-  /** By cluster, as the audit annotation image-policy-set of its answers has it. */
+  /** Per cluster, the value of the `image-policy-set` audit annotation in its responses. */
   policySets: Readonly<Record<string, string>>
   bundles: readonly Measured[]
   cel?: readonly CelBundle[]

@@ -4,16 +4,16 @@ import path from 'node:path'
 import { missingFolders, removeAll } from '#functions/disk/write.ts'
 import { AdmissionError } from '#shared/errors.ts'
 
-/** A bundle that is to be written: its folder, and what is in it by name. */
+/** A function bundle to be written: its output folder and files. */
 export interface NewBundle {
   folder: string
   files: readonly { name: string; contents: Uint8Array | string }[]
 }
 
-/** What bundles consist of; in a folder with anything else there is somebody's work. */
+/** The file names a build writes. A folder with anything else in it holds the user's own files. */
 const OF_A_BUNDLE = /\.(mjs|mjs\.LEGAL\.txt)$/
 
-/** Throws `CONFIG_INVALID` when something other than a bundle is in the place of this one: a build replaces nothing else. */
+/** Throws `CONFIG_INVALID` unless the path is free or holds only an earlier function bundle. */
 export async function demandOurs(folder: string): Promise<void> {
   const other = await foreignIn(folder)
   if (other === undefined) return
@@ -21,12 +21,12 @@ export async function demandOurs(folder: string): Promise<void> {
   throw new AdmissionError('CONFIG_INVALID', message)
 }
 
-/** Removes a bundle of an earlier build; what is none stays. */
+/** Removes a function bundle of an earlier build; leaves a path with other content alone. */
 export async function removeBundle(folder: string): Promise<void> {
   if ((await foreignIn(folder)) === undefined) await rm(folder, { recursive: true, force: true })
 }
 
-/** What makes this no bundle, or undefined for a bundle and for nothing at all. */
+/** Why the path is not a function bundle; undefined if it is one or does not exist. */
 async function foreignIn(folder: string): Promise<string | undefined> {
   const there = await stat(folder).catch(() => undefined)
   if (there === undefined) return undefined
@@ -36,7 +36,7 @@ async function foreignIn(folder: string): Promise<string | undefined> {
   return other && `holds ${other.name}, which no bundle has`
 }
 
-/** Writes bundles in the places of older ones: all of them, or, when one cannot be written, none. */
+/** Replaces earlier function bundles with these, and rolls all back if one cannot be written. */
 export async function replaceBundles(bundles: readonly NewBundle[]): Promise<void> {
   const begun: string[] = []
   const done: (() => Promise<void>)[] = []
@@ -45,7 +45,7 @@ export async function replaceBundles(bundles: readonly NewBundle[]): Promise<voi
     const places: { from: string; to: string }[] = []
     for (const { folder, files } of bundles) {
       begun.push(...(await missingFolders(path.dirname(folder))))
-      // A link to a folder stays one.
+      // Write through a symlink instead of replacing it.
       const to = await realpath(folder).catch(() => folder)
       const from = `${to}.${randomUUID()}.tmp`
       begun.push(from)

@@ -6,13 +6,13 @@ import { demandOurs, type NewBundle, removeBundle, replaceBundles } from './fold
 import { mergeStart } from './merge-start.ts'
 import { type BundleSizes, sizesOf } from './sizes.ts'
 
-/** What is built: a Lambda function for each phase and one for image reviews, and one Worker with all of it. */
+/** The function bundles: a Lambda per phase, one for image reviews, and a Worker serving all. */
 export type BundleName = 'lambda/mutate' | 'lambda/validate' | 'lambda/image-review' | 'worker'
 
-/** One bundle as it was written. */
+/** Location and sizes of a written function bundle. */
 export interface BundleReport extends BundleSizes {
   name: BundleName
-  /** The module to start with. */
+  /** Path of the entry module. */
   entry: string
   /** Its policies come from signed policy bundles. */
   forAnyPolicy?: true
@@ -42,7 +42,7 @@ const ENTRIES: Readonly<Record<BundleName, string>> = {
 
 const ROOT = packageRoot()
 
-/** Why there is no Worker of a deployment: Workers trust public authorities only. Undefined when there is one. */
+/** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
 export function noWorkerBecause({ config }: Deployment): string | undefined {
   const index = config.clusters.findIndex(({ api }) => api?.ca !== undefined)
   return index < 0
@@ -51,8 +51,9 @@ export function noWorkerBecause({ config }: Deployment): string | undefined {
 }
 
 /**
- * Builds the bundles of a deployment: functions, engine, policies and config, nothing to fetch at run time. One that cannot work is left
- * out, and an older one in its place is gone. All are written or none is. Throws `CONFIG_INVALID` where something else is in the way.
+ * Builds a deployment's function bundles, each with handlers, engine, policies and config embedded.
+ * Targets that do not apply to the deployment are skipped and their earlier output is removed.
+ * Writes all or none. Throws `CONFIG_INVALID` if an output folder holds other files.
  */
 export async function bundleFunctions(options: BundleOptions): Promise<BundleReport[]> {
   const { deployment, outDir, names = BUNDLE_NAMES } = options
@@ -93,7 +94,7 @@ async function bundle(
     logLevel: 'silent',
     plugins: [embed(deployment)],
   })
-  // Every export of a Worker's module would be taken for a handler.
+  // Merging adds exports, and Workers treat every export of the entry as a handler.
   const isMerged = name !== 'worker'
   const outputs = isMerged
     ? await mergeStart(outputFiles, metafile, { banner: BANNER, build })
@@ -130,7 +131,10 @@ const WORKER: Target = {
   external: ['node:*', 'cloudflare:*'],
 }
 
-/** Puts the deployment in. Nothing else of a bundle depends on it, so the code that is tested is the code of every deployment. */
+/**
+ * An esbuild plugin that embeds the deployment as a virtual module. No other code depends on its
+ * contents, so every deployment runs the code that was tested.
+ */
 function embed(deployment: Deployment): Plugin {
   return {
     name: 'countersign',

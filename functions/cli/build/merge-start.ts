@@ -1,16 +1,17 @@
 import path from 'node:path'
 import type { BuildOptions, BuildResult, Metafile, OutputFile } from 'esbuild'
 
-/** What bundles. */
+/** esbuild's `build`, with in-memory output. */
 type Build = (options: BuildOptions & { write: false }) => Promise<BuildResult<{ write: false }>>
 
-/** Where the code of a bundle's files stands in for the files. */
+/** The esbuild namespace that serves the first pass's output from memory. */
 const WRITTEN = 'countersign-written'
 
 /**
- * The files of a bundle with everything its entry loads at the start in the entry itself: a file takes longer to find and open than
- * its code takes to read. What is loaded later keeps the names it imports by: in their places are modules that hand on what is in the
- * entry. `banner` stands at the top of every file; `build` is esbuild's.
+ * Inlines all statically imported chunks into the entry module, because resolving and opening a
+ * file takes longer than parsing its code. Each inlined chunk becomes a stub that re-exports from
+ * the entry, so lazy chunks keep their imports. `banner` is the line at the top of every input
+ * file.
  */
 export async function mergeStart(
   files: readonly OutputFile[],
@@ -25,7 +26,7 @@ export async function mergeStart(
     .flatMap((name) =>
       (outputs[names.get(name) ?? '']?.exports ?? []).map((exported) => ({ name, exported })),
     )
-    // There are hundreds, and a minifier leaves the names of exports alone.
+    // Short aliases: there are hundreds of exports, and the minifier does not rename them.
     .map((each, index) => ({ ...each, merged: `_${index.toString(36)}` }))
   const entry = [
     "export * from './index.mjs'",
@@ -52,7 +53,7 @@ function startOf(outputs: Metafile['outputs'], entry: string): ReadonlySet<strin
   return new Set([...reached].map((file) => path.basename(file)))
 }
 
-/** The outputs that one leads to by the imports that are followed, itself included. */
+/** The outputs reachable from `start` through imports that `follow` accepts, including `start`. */
 export function reachedFrom(
   start: string,
   outputs: Metafile['outputs'],

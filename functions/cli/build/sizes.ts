@@ -3,11 +3,11 @@ import type { Metafile } from 'esbuild'
 import type { NewBundle } from './folders.ts'
 import { reachedFrom } from './merge-start.ts'
 
-/** Bytes of minified code as it is written. The deployment is counted apart, and in none of the others. */
+/** Bytes of minified code on disk. Only `deploymentBytes` includes the embedded deployment. */
 export interface BundleSizes {
   /** Config and compiled policies. */
   deploymentBytes: number
-  /** What is loaded at the start. */
+  /** Code loaded at cold start. */
   eagerBytes: number
   /** Everything but the KMS client. */
   ownBytes: number
@@ -19,7 +19,7 @@ export interface BundleSizes {
 const DEPLOYMENT_MODULE = 'countersign:deployment'
 const KMS_CLIENT = '@aws-sdk/client-kms'
 
-/** The sizes of a bundle's files. `isMerged`: all that is loaded at the start has been moved into the entry. */
+/** Measures a function bundle. `isMerged`: its eager chunks were inlined into the entry. */
 export function sizesOf(
   files: NewBundle['files'],
   { outputs }: Metafile,

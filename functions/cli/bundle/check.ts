@@ -14,11 +14,11 @@ import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 
-/** What a bundle is, for people and programs. */
+/** A policy bundle's metadata, as the command prints it. */
 export interface BundleSummary {
   file: string
   bytes: number
-  /** SHA-256 hex of what is signed; the log of the functions shows its start. */
+  /** Hex SHA-256 of the signed payload; the functions log a prefix of it. */
   bundle: string
   sequence: number
   issuedAt: string
@@ -30,7 +30,7 @@ export interface BundleSummary {
   pinnedKeys?: number
 }
 
-/** What functions of a config would do with a file. */
+/** Whether functions deployed with a given config would accept a policy bundle. */
 export type PolicyBundleVerdict =
   | {
       verdict: 'accepted'
@@ -42,10 +42,13 @@ export type PolicyBundleVerdict =
     }
   | { verdict: 'refused'; reason: string; summary: BundleSummary | undefined }
 
-/** Time that a key service has to give the key, milliseconds. */
+/** Timeout for fetching the verification key from KMS, milliseconds. */
 const CHECK_MS = 30_000
 
-/** The bytes of a file. Throws `CONFIG_INVALID` when it cannot be read; one that is too large is for the verdict. */
+/**
+ * Reads a policy bundle file. Throws `CONFIG_INVALID` if it is unreadable, and
+ * `POLICY_BUNDLE_REFUSED`, which the caller reports as a verdict, if it is too large.
+ */
 export async function readBundleFile(file: string): Promise<Uint8Array> {
   try {
     const { size } = await stat(file)
@@ -72,7 +75,10 @@ async function readAtMost(file: string, bytes: number): Promise<Uint8Array> {
   return concat(...chunks)
 }
 
-/** Verifies a bundle as the functions of this config do. Throws when nobody can tell: a key service that does not answer. */
+/**
+ * Verifies a policy bundle as the functions of this config do. Throws if verification is
+ * inconclusive, as when KMS does not respond.
+ */
 export async function examineBundle(
   file: string,
   content: Uint8Array,

@@ -29,7 +29,7 @@ interface BundleOptions {
   output: Format
 }
 
-/** `countersign bundle`: the policies, checked and compiled, as one signed file that running functions take over. */
+/** `countersign bundle`: compiles and signs a policy bundle for running functions to load. */
 export function bundleCommand(cli: Cli): Command {
   return new Command('bundle')
     .description(
@@ -64,7 +64,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const text = await signedBundle(payloadOf(deployment, times), signer)
   const context = { config: read.config, platform: platformOf(io), now }
   const verdict = await examineBundle(out, utf8(text), context)
-  // Nothing is written that no function would take.
+  // Never write a policy bundle that the functions would refuse.
   if (verdict.verdict === 'refused') throw new AdmissionError('CONFIG_INVALID', verdict.reason)
   await writeWhole([{ file: out, content: text }])
   report(io, options.output, verdict)
@@ -125,7 +125,7 @@ function lifetimeOf(text: string): number {
   )
 }
 
-/** The deployment with its keys, fetched with the credentials of whoever signs. */
+/** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
 async function withKeys(io: Io, read: Deployment, now: number): Promise<Deployment> {
   const { pinKeys } = await import('../common/pin-keys.ts')
   return pinKeys(read, { kms: kmsFrom({ env: io.env }), now: () => now })

@@ -12,12 +12,13 @@ import type { KmsKey } from '#shared/ports.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import type { BundleSigner } from './write.ts'
 
-/** Time that signing may take, milliseconds: somebody waits for it. */
+/** Deadline of each KMS operation including retries, milliseconds; a user is waiting. */
 const SIGNING_MS = 30_000
 
 /**
- * What signs bundles of a config: its key in KMS (needs `kms:GetPublicKey` and `kms:Sign`), or the private key of a file where the config has a
- * public one. Throws `CONFIG_INVALID` where the two do not fit.
+ * The signer for `policyBundle.key`: the KMS key (needs `kms:GetPublicKey` and `kms:Sign`), or the
+ * private key in `keyFile` if the config names a public key file. Throws `CONFIG_INVALID` if
+ * `keyFile` is given for a KMS key or missing otherwise.
  */
 export async function signerOf(
   { key }: PolicyBundleConfig,
@@ -42,7 +43,7 @@ async function privateKeyOf(file: string): Promise<KeyObject> {
   try {
     return createPrivateKey(text)
   } catch {
-    // Its own message could hold a part of the key.
+    // No cause: Node's error message could quote part of the key.
     throw new AdmissionError(
       'KEY_INVALID',
       `${file} holds no private key in PEM, or one under a password`,
@@ -50,7 +51,10 @@ async function privateKeyOf(file: string): Promise<KeyObject> {
   }
 }
 
-/** What functions verify without being told: each key's own hash, and PKCS #1 before PSS. */
+/**
+ * The algorithms that the functions infer from a key, in order of preference: each key type's
+ * default hash, and PKCS #1 before PSS.
+ */
 const ALGORITHMS: readonly SigningAlgorithmSpec[] = [
   'ECDSA_SHA_256',
   'ECDSA_SHA_384',
@@ -105,7 +109,7 @@ async function kmsSigner(
   }
 }
 
-/** A digest, whatever the size of the bundle; Ed25519 takes the message itself, which KMS bounds. */
+/** The input of KMS Sign: a digest, or for Ed25519 the raw message, whose size KMS limits. */
 function inputOf(message: Uint8Array, algorithm: SigningAlgorithmSpec, reference: string) {
   const [, bits] = /_SHA_(256|384|512)$/.exec(algorithm) ?? []
   if (algorithm !== 'ED25519_SHA_512') {

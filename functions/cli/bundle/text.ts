@@ -1,7 +1,7 @@
 import type { Io } from '../common/io.ts'
 import type { BundleSummary, PolicyBundleVerdict } from './check.ts'
 
-/** The verdict as people read it. */
+/** Formats the verdict for `--output text`. */
 export function bundleText(io: Io, result: PolicyBundleVerdict): string {
   const { bold, green, red } = io.colors
   const { verdict, summary } = result
@@ -35,7 +35,7 @@ function row(name: string, value: string): string {
   return `  ${name.padEnd(12)} ${value}`
 }
 
-/** In the largest unit that has two of itself. */
+/** Formats an age in the largest unit that gives a count of at least two. */
 function age(seconds: number): string {
   const units = [
     [86_400, 'days'],

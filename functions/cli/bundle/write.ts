@@ -5,7 +5,7 @@ import { type Bytes, toBase64, utf8 } from '#shared/bytes.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 
-/** When a bundle is made and how long it counts. */
+/** A policy bundle's sequence number and validity period. */
 export interface BundleTimes {
   sequence: number
   /** Epoch milliseconds. */
@@ -14,14 +14,17 @@ export interface BundleTimes {
   expiresAt?: number
 }
 
-/** Signs a message with the private key of bundles. */
+/** Signs policy bundles. */
 export interface BundleSigner {
-  /** A hint for people; nobody finds a key by it. */
+  /** Informational only; verifiers never select a key by it. */
   keyId: string
   sign(message: Bytes): Promise<Uint8Array>
 }
 
-/** What is signed of a deployment: its policies, its pinned keys and whom they are for. The same deployment and times give the same bytes. */
+/**
+ * The payload to sign: the deployment's policies, pinned keys and audience. Deterministic for the
+ * same deployment and times.
+ */
 export function payloadOf(
   { config, policies }: Deployment,
   { sequence, issuedAt, expiresAt }: BundleTimes,
@@ -40,7 +43,7 @@ export function payloadOf(
   return utf8(stringifyJson(payload as unknown as JsonValue))
 }
 
-/** The text of a DSSE envelope of a payload. */
+/** Signs the payload and returns the DSSE envelope as JSON. */
 export async function signedBundle(payload: Bytes, signer: BundleSigner): Promise<string> {
   const signature = await signer.sign(preAuthenticationEncoding(PAYLOAD_TYPE, payload))
   const envelope = {

@@ -7,12 +7,13 @@ import { type Line, linesOf } from '../common/lines.ts'
 import { toCelRequest } from './request.ts'
 import type { CelRecord, CelSession } from './session.ts'
 
-/** Records are written together until there are so many characters of them. */
+/** Output is buffered up to this many characters. */
 const BATCH_CHARS = 64 * 1024
 
 /**
- * Answers every line of standard input with one line, in the same order. A line that is no request is answered with a record of
- * phase `input`, and the run goes on; at its end that is bad input, told apart from expressions that merely fail.
+ * Evaluates NDJSON requests from standard input and writes one record per line, in order. A
+ * malformed line yields a record with phase `input` and does not stop the run, but makes the exit
+ * code 2; an expression that merely fails does not.
  */
 export async function answerLines(
   io: Io,
@@ -37,7 +38,7 @@ export async function answerLines(
     if (batch !== '') io.out(batch)
     await io.drained()
   }
-  // The input ends when the process is told to stop, but then not all of it was answered.
+  // An abort also ends the input, possibly with lines left unanswered.
   if (io.signal.aborted) return 1
   if (bad === 0) return 0
   io.err(`countersign cel: ${bad} of ${count} lines could not be used\n`)

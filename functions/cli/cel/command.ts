@@ -83,7 +83,7 @@ function filesOf(options: CelOptions): Files {
   })
 }
 
-/** Lines bring their own inputs: an option that would do nothing is a misunderstanding. */
+/** Rejects options that would have no effect in NDJSON mode, where each line has its inputs. */
 function refuseWithout({ output, ...options }: CelOptions, files: Files): void {
   if (files.length > 0 || options.var.length > 0 || output !== 'text') {
     throw invalid('inputs, --var and --output go with an expression; NDJSON lines bring their own')
@@ -133,7 +133,7 @@ function minorOf(version: string): number {
   return Number(minor)
 }
 
-/** The record with the faults as data, where there are any. */
+/** The JSON or YAML output: the record, plus any compile issues in structured form. */
 function dataOf({ record, issues, variables }: CelAnswer): unknown {
   const placed = (all: CelAnswer['issues']) =>
     all.map(({ line, column, offset, message }) => ({ line, column, offset, message }))

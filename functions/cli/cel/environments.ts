@@ -25,7 +25,7 @@ export const LIBRARIES: Readonly<Record<Profile, Library>> = {
   spec: specLibrary,
 }
 
-/** As for a validation of a policy with params, in a Kubernetes version. */
+/** The environment of a ValidatingAdmissionPolicy validation with params, for this version. */
 export function kubernetesEnvironment(minor: number | undefined, regex: RegexEngine): Environment {
   return createEnvironment({
     profile: 'kubernetes',
@@ -45,7 +45,7 @@ const KYVERNO_VARIABLES: Readonly<Record<string, TypeName>> = {
   yaml: KYVERNO.yaml,
 }
 
-/** As for a validation of an image policy, without what only a cluster, a registry or the network can answer. */
+/** The environment of an image policy's validations, minus cluster, registry and network calls. */
 export function kyvernoEnvironment(regex: RegexEngine): Environment {
   return createEnvironment({
     profile: 'kyverno',
@@ -61,7 +61,7 @@ export function kyvernoEnvironment(regex: RegexEngine): Environment {
   })
 }
 
-/** cel-go's own environment in a container, with declared functions; variables are for the caller to add. */
+/** A plain cel-go environment with this container and these functions; callers add variables. */
 export function specEnvironment({
   container,
   functions,

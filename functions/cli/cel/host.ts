@@ -9,7 +9,7 @@ import { parseYaml } from '#shared/yaml.ts'
 
 type Answer = (argument: JsonValue | undefined, now: () => number) => JsonValue
 
-/** What a command line can answer of Kyverno's functions that ask a host. */
+/** Kyverno's host functions that can be evaluated locally. */
 const ANSWERS: Readonly<Record<string, Answer>> = {
   // Go reads YAML into an `any` by way of JSON.
   'yaml.parse': (text) => withDoubles(parseYaml(String(text))[0] ?? null),
@@ -18,7 +18,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   'time.now': (_, now) => new Date(now()).toISOString(),
 }
 
-/** A host that answers at once, from this process alone. */
+/** A synchronous host that does no I/O. */
 export function localHost(now: () => number): Host {
   return ({ name, args }: HostCall): HostAnswer => {
     const answer = Object.hasOwn(ANSWERS, name) ? ANSWERS[name] : undefined
@@ -26,7 +26,7 @@ export function localHost(now: () => number): Host {
     try {
       return { kind: 'value', value: answer(args[0], now) }
     } catch (thrown) {
-      // Whatever the text or the bytes are not: the call has failed, and the expression goes on with that.
+      // Malformed input becomes a CEL error value, and evaluation continues.
       return { kind: 'error', message: `${name}: ${reasonOf(thrown)}` }
     }
   }

@@ -5,7 +5,7 @@ import { extractImages } from '#shared/image/extract.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import type { Input } from './request.ts'
 
-/** The CEL variable `images`: the images of the object's Pod template, of the old object's where there is no object. */
+/** The CEL variable `images`: the Pod template's images, from `object` or else `oldObject`. */
 export function imagesIn({ object, oldObject }: Input): CelResult {
   try {
     const { map } = extractImages(requestAbout(objectOf(object), objectOf(oldObject)))
@@ -20,7 +20,7 @@ function objectOf(value: JsonValue | undefined): JsonObject | null {
   return isJsonObject(value) ? value : null
 }
 
-/** As much of a request as says where the images are: its kind is the object's own. */
+/** A minimal AdmissionRequest for image extraction, with the kind taken from the object. */
 function requestAbout(object: JsonObject | null, oldObject: JsonObject | null): AdmissionRequest {
   const either = object ?? oldObject ?? {}
   const [version = '', group = ''] = textOf(either, 'apiVersion').split('/').reverse()

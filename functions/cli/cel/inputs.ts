@@ -6,7 +6,10 @@ import { MAX_BODY_BYTES } from '#shared/limits.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 import type { Io } from '../common/io.ts'
 
-/** The one object in a YAML or JSON file, `-` being standard input. Throws `YAML_INVALID` with the place of what is wrong. */
+/**
+ * Reads a single YAML or JSON object from a file, or from standard input for `-`. Throws
+ * `YAML_INVALID` with the position of each error.
+ */
 export async function readObject(io: Io, file: string): Promise<JsonValue> {
   const isStdin = file === '-'
   const name = isStdin ? 'standard input' : file

@@ -4,7 +4,7 @@ import type { CelValue } from '#shared/cel/values.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
 
-/** What an expression of an admission policy may be given. */
+/** The input variables of an admission policy expression. */
 export const INPUT_NAMES = ['object', 'oldObject', 'request', 'params', 'namespaceObject'] as const
 export type InputName = (typeof INPUT_NAMES)[number]
 export type Input = Readonly<Partial<Record<InputName, JsonValue>>>
@@ -19,12 +19,12 @@ export interface PolicyVariable {
 export interface PolicyRequest {
   profile: Exclude<Profile, 'spec'>
   expr: string
-  /** Without it no name is bound; with it, what it does not have is null. */
+  /** If absent, no input variable is bound; if present, missing ones are null. */
   input?: Input
   variables: readonly PolicyVariable[]
 }
 
-/** An expression in an environment of its own, as a case of the CEL specification. */
+/** An expression with its own declarations, like a CEL conformance test case. */
 export interface SpecRequest {
   profile: 'spec'
   expr: string
@@ -33,7 +33,7 @@ export interface SpecRequest {
   bindings: Readonly<Record<string, CelValue>>
   container: string
   disableCheck: boolean
-  /** Only its type is wanted. */
+  /** Type-check without evaluating. */
   checkOnly: boolean
   /** More functions, declared but not implemented. */
   functions: readonly SpecFunction[]
@@ -54,8 +54,9 @@ export type CelRequest = PolicyRequest | SpecRequest
 export const PROFILES: readonly Profile[] = ['kubernetes', 'kyverno', 'spec']
 
 /**
- * The request that a JSON object stands for; `profile` is taken where it names none. Members it does not know are passed
- * over, so that whole cases can be given. Throws `CONFIG_INVALID` that names the member which is not what it must be.
+ * Parses an NDJSON request; `profile` is the default for requests that name none. Unknown members
+ * are ignored, so test cases can be piped in unchanged. Throws `CONFIG_INVALID` naming the invalid
+ * member.
  */
 export function toCelRequest(value: JsonValue, profile: Profile): CelRequest {
   const members = new Members(value, '')
@@ -161,7 +162,7 @@ const specFunction: Read<SpecFunction> = (value, path) => {
   }
 }
 
-/** A misspelt name would be an object that is silently null. */
+/** Rejects unknown names, because a typo would silently leave the intended variable null. */
 const inputOf: Read<Input> = (value, path) => {
   if (!isJsonObject(value)) throw invalid(`${path} must be an object`)
   const unknown = Object.keys(value).find((key) => !INPUT_NAMES.some((name) => name === key))

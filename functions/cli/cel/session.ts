@@ -36,9 +36,9 @@ import {
   type SpecRequest,
 } from './request.ts'
 
-/** What became of one expression: JSON, its members in this order. */
+/** The result of one expression, serialised as JSON in this member order. */
 export interface CelRecord {
-  /** Where it ended: `input` is a line that is none, `eval` an error of the run, whose cost is given all the same. */
+  /** The phase it stopped in: `input` is a malformed line, `eval` a runtime error (with a cost). */
   phase: 'input' | 'parse' | 'check' | 'program' | 'eval' | 'ok'
   type?: TypeName
   value?: TaggedValue
@@ -48,24 +48,24 @@ export interface CelRecord {
   error?: string
 }
 
-/** A record, and the faults it is about as data. */
+/** A record with its compile issues in structured form. */
 export interface CelAnswer {
   record: CelRecord
   issues: readonly Issue[]
-  /** Variables that cannot be used, and what is wrong with them. */
+  /** Policy variables that failed to compile. */
   variables: readonly FaultyVariable[]
 }
 
 interface FaultyVariable {
   name: string
   source: string
-  /** Where it has no issues, it cannot be made a program. */
+  /** The formatted issues, or the planning error if there are none. */
   error: string
   issues: readonly Issue[]
 }
 
 export interface CelSessionOptions {
-  /** The Kubernetes minor version to imitate; when absent, CEL as policies have it. */
+  /** The Kubernetes minor version to emulate; if absent, CEL behaves as in deployed policies. */
   minor?: number
   /** Epoch milliseconds. */
   now: () => number
@@ -83,7 +83,7 @@ interface PolicyScope {
   faulty: CelAnswer['variables']
 }
 
-/** Evaluates any number of expressions; what was compiled lately is kept, so that a line that comes again only runs. */
+/** Evaluates expressions, caching compiled programs so that a repeated one is only run. */
 export class CelSession {
   readonly #regex: RegexEngine
   readonly #host: Host
@@ -99,17 +99,17 @@ export class CelSession {
     this.#host = localHost(now)
     this.#minor = minor
     if (minor === undefined) return
-    // A version that cannot be imitated is said before the first expression.
+    // Fail on an unsupported version now rather than at the first expression.
     this.#environment('kubernetes')
     this.#releasePlan = releasePlan(minor, { implementations: LIBRARIES.kubernetes, regex })
   }
 
-  /** Loads the regex engine, which everything may need. */
+  /** Creates a session; asynchronous because any expression may need the regex engine. */
   static async open(options: CelSessionOptions): Promise<CelSession> {
     return new CelSession(await loadRegex(), options)
   }
 
-  /** What becomes of a request. Throws `CEL_CHECK` for a declared type or a Kubernetes version that is none. */
+  /** Evaluates a request. Throws `CEL_CHECK` for an invalid declared type or Kubernetes version. */
   run(request: CelRequest): CelAnswer {
     return request.profile === 'spec' ? this.#runSpec(request) : this.#runPolicy(request)
   }
@@ -204,7 +204,7 @@ export class CelSession {
   }
 }
 
-/** The kept value of a key, or a new one, which is kept unless it is of an uncommonly long text. */
+/** Memoises `make` under `key`, unless the key is unusually long. */
 function kept<T>(cache: Cache<T>, key: string, make: () => T): T {
   const known = cache.get(key, 0)
   if (known !== undefined) return known
@@ -213,7 +213,7 @@ function kept<T>(cache: Cache<T>, key: string, make: () => T): T {
   return made
 }
 
-/** Types are read when they are declared, and a text that is none is the caller's mistake. */
+/** Reports an unparsable type name in a declaration (a TypeError) as the user's `CEL_CHECK`. */
 function declaring<T>(make: () => T): T {
   try {
     return make()
@@ -243,7 +243,7 @@ function recordOf(type: TypeName, outcome: RunResult, varCost: { varCost?: numbe
   try {
     return { phase: 'ok', type, value: toTagged(outcome.value), cost, ...varCost }
   } catch (thrown) {
-    // A value that is a million times larger written out than it is in memory.
+    // Shared substructure can make a value vastly larger serialised than it is in memory.
     if (!(thrown instanceof RangeError)) throw thrown
     return { phase: 'eval', type, cost, ...varCost, error: thrown.message }
   }

@@ -5,7 +5,7 @@ import type { Issue } from '#shared/cel/types.ts'
 import type { Io } from '../common/io.ts'
 import type { CelAnswer } from './session.ts'
 
-/** What became of an expression, for people: the value or what is wrong and where, then the type and the cost. */
+/** Formats a result for `--output text`: the value or the errors, then type and cost. */
 export function answerText(io: Io, expression: string, answer: CelAnswer): string {
   const { record, variables } = answer
   const lines = variables.flatMap(({ name, source, error, issues }) => [
@@ -24,7 +24,7 @@ export function answerText(io: Io, expression: string, answer: CelAnswer): strin
 
 function resultText(io: Io, expression: string, { record, issues, variables }: CelAnswer): string {
   if (record.value !== undefined) return io.colors.bold(valueText(record.value))
-  // The text of a variable's own faults stands above already.
+  // The variable's own errors are already printed above.
   const named = variables.some(({ error }) => record.error?.endsWith(error))
   const error = named ? 'a variable it uses cannot be compiled' : (record.error ?? '')
   return faultText(io, expression, error, issues)
@@ -36,7 +36,7 @@ function faultText(io: Io, source: string, error: string, issues: readonly Issue
   return formatIssues(source, issues).replaceAll(/^ERROR:/gm, red('ERROR:'))
 }
 
-/** A value as CEL spells it; what has no literal is shown by its type and text. */
+/** Formats a value as a CEL literal, or as `type("text")` if its type has none. */
 export function valueText(value: TaggedValue): string {
   if ('string' in value) return JSON.stringify(value.string)
   if ('int' in value) return value.int

@@ -15,12 +15,12 @@ import type { Deployment } from '#functions/deployment/deployment.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
-/** A deployment as it stands in files, and what its author should know. */
+/** A deployment loaded from disk, with its source paths and warnings. */
 export interface DeploymentFiles {
   deployment: Deployment
-  /** Folder with the policies, as the config names it, seen from here. */
+  /** The config's policy folder, as a path usable from the working directory. */
   policies: string
-  /** Trusted roots that the config names, seen from here. */
+  /** The config's trusted root files, likewise. */
   trustedRoots: readonly string[]
   warnings: readonly Fault[]
 }
@@ -45,7 +45,7 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
   return { deployment, policies, trustedRoots, warnings }
 }
 
-/** Throws what is wrong with the config, together with what is wrong with its policies. */
+/** A rejection handler that rethrows the config's faults together with those of its policies. */
 function withFaultsOfPolicies(configFile: string): (thrown: unknown) => Promise<never> {
   return async (thrown) => {
     if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) throw thrown
@@ -68,7 +68,7 @@ async function faultsOf({ policies, options }: PolicySettings): Promise<readonly
   }
 }
 
-/** The cluster of this name. Throws `CONFIG_INVALID` with the names there are. */
+/** Looks up a cluster by name. Throws `CONFIG_INVALID` listing the known names. */
 export function clusterNamed(
   { clusters }: Config,
   wanted: string,

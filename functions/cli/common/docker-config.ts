@@ -4,7 +4,7 @@ import { readTextIfThere } from '#functions/config/files.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
 
-/** Logins found on this machine, and what their user should know about them. */
+/** Registry credentials from the user's Docker config, with warnings to print. */
 export interface DockerLogins {
   credentials: CredentialsPort
   notes: readonly string[]
@@ -13,8 +13,9 @@ export interface DockerLogins {
 const ANONYMOUS: DockerLogins = { credentials: async () => undefined, notes: [] }
 
 /**
- * The logins of `$DOCKER_CONFIG/config.json` or `~/.docker/config.json`; anonymous access when there is no such file. Credential helpers
- * are not run, which a note says. Throws `CONFIG_INVALID` when the file is there and wrong.
+ * Reads `$DOCKER_CONFIG/config.json` or `~/.docker/config.json`; access is anonymous if the file is
+ * missing. Credential helpers are not run, and produce a note. Throws `CONFIG_INVALID` if the file
+ * is malformed.
  */
 export async function readDockerLogins(
   env: Readonly<Record<string, string | undefined>>,
@@ -41,7 +42,7 @@ function withoutHelpers(text: string): { rest: string; helpers: boolean } {
   return { rest: JSON.stringify({ auths: Object.fromEntries(filled) }), helpers: true }
 }
 
-/** The object, or undefined: what is wrong with the text is for `parseDockerConfig` to say, which quotes none of it. */
+/** Undefined for invalid JSON, which `parseDockerConfig` reports without quoting secrets. */
 function parseObject(text: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(text)

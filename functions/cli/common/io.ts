@@ -4,9 +4,9 @@ import type { createColors } from 'picocolors'
 export interface Io {
   out: (text: string) => void
   err: (text: string) => void
-  /** Standard input; nothing is read before somebody asks. */
+  /** Standard input, read lazily. */
   input: AsyncIterable<Uint8Array>
-  /** Settles once so much of what was printed on `out` has been taken that more may be. */
+  /** Backpressure: resolves once `out` can take more output. */
   drained: () => Promise<void>
   env: Readonly<Record<string, string | undefined>>
   /** Colours for text on `out`; all of them the identity under NO_COLOR or when `out` is no terminal. */
@@ -17,17 +17,17 @@ export interface Io {
   signal: AbortSignal
 }
 
-/** 0: fine. 1: the verdict says no. 2: bad input or usage. */
+/** 0: success. 1: a negative verdict. 2: bad input or usage. */
 export type ExitCode = 0 | 1 | 2
 
 /** Formats of `--output`. */
 export type Format = 'text' | 'json' | 'yaml'
 export const FORMATS: readonly Format[] = ['text', 'json', 'yaml']
 
-/** What every command is made with. */
+/** The context passed to every command factory. */
 export interface Cli {
   io: Io
-  /** A commander action around `work`: keeps its exit code, and prints what it throws as one line with its faults. */
+  /** Wraps `work` as a commander action that records its exit code and prints what it throws. */
   action: <A extends unknown[]>(
     name: string,
     work: (...args: A) => Promise<ExitCode>,

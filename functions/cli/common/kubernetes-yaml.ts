@@ -1,11 +1,15 @@
 import { Document, visit } from 'yaml'
 
-/** What Kubernetes' parser takes for a line break or not at all, inside quotes as well. Control characters before these are escaped anyway. */
+/**
+ * Characters that Kubernetes' YAML parser rejects or reads as line breaks, even inside quotes.
+ * Lower control characters are already escaped by the `yaml` package.
+ */
 const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g
 
 /**
- * The YAML text of an object as Kubernetes reads it. Its parser knows version 1.1, where `no` and `y` are booleans, and takes more for numbers
- * than that version does: `0o17` and `1e_3`. Whatever it would not read as the text it is, stands in quotes.
+ * Serialises a value as YAML that Kubernetes reads back unchanged. Its parser follows YAML 1.1,
+ * where `no` and `y` are booleans, and also reads `0o17` and `1e_3` as numbers. Strings that it
+ * would misread are quoted.
  */
 export function kubernetesYaml(value: unknown): string {
   const document = new Document(value, { version: '1.1', aliasDuplicateObjects: false })
@@ -18,11 +22,12 @@ export function kubernetesYaml(value: unknown): string {
 }
 
 function isMisread(text: string): boolean {
-  // Underscores are dropped before anything is taken for a number.
+  // The parser strips underscores before it tries to read a number.
   const plain = text.replaceAll('_', '')
   return (
     text.search(UNPRINTABLE) >= 0 ||
-    // A block of lines is indented by its first one, which must not be blank or begin with a tab.
+    // A block scalar takes its indentation from its first line, which therefore must not be blank
+    // or start with a tab.
     (/^\s/.test(text) && text.includes('\n')) ||
     /^[-+]?0[bBoOxX][0-9a-fA-F]+$/.test(plain) ||
     /^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$/.test(plain)

@@ -1,13 +1,13 @@
 import { fromUtf8 } from '#shared/bytes.ts'
 
-/** A line of a stream, without its end; or why it could not be read. */
+/** A line without its newline, or the reason it could not be read. */
 export type Line = { text: string } | { fault: string }
 
 const NEWLINE = 0x0a
 
 /**
- * The lines of a stream of UTF-8, those of each chunk as soon as it is there; lines of nothing but white space are left out. Of a
- * line past `maxBytes` nothing is kept, so that a stream of any length needs bounded memory.
+ * Splits a UTF-8 stream into lines, yielding one batch per chunk and skipping blank lines. A line
+ * longer than `maxBytes` is discarded and reported as a fault, which bounds memory.
  */
 export async function* linesOf(
   chunks: AsyncIterable<Uint8Array>,
@@ -34,7 +34,7 @@ function push(lines: Line[], line: Line): void {
   if ('fault' in line || line.text.trim() !== '') lines.push(line)
 }
 
-/** The line that has not ended yet. */
+/** Buffers the current, unterminated line. */
 class OpenLine {
   readonly #maxBytes: number
   #bytes = new Uint8Array(1024)
@@ -52,7 +52,7 @@ class OpenLine {
     this.#bytes.set(part, start)
   }
 
-  /** The line as it is now; the next one begins. */
+  /** Returns the buffered line and resets the buffer. */
   close(): Line {
     const length = this.#length
     this.#length = 0

@@ -19,7 +19,7 @@ function rendered(format: Format, data: unknown, text: () => string): string {
   }
 }
 
-/** Prints one line that says what is wrong and below it every fault with its place. Returns the exit code for bad input. */
+/** Prints an error on one line, then its faults with their locations. Returns exit code 2. */
 export function printError(io: Io, command: string, thrown: unknown): ExitCode {
   io.err(`${command}: ${errorText(thrown)}\n`)
   if (thrown instanceof AdmissionError) io.err(faultList(thrown.faults))
@@ -33,7 +33,7 @@ export function faultList(faults: readonly Fault[]): string {
 
 function errorText(thrown: unknown): string {
   if (thrown instanceof AdmissionError) return oneLine(thrown.message)
-  // Whatever else reaches the top is ours to fix; its stack helps nobody who runs a command.
+  // Any other error is a bug in this program; a stack trace would not help the user.
   return `unexpected ${oneLine(thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown))}`
 }
 

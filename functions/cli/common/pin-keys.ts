@@ -9,13 +9,15 @@ import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 
-/** Time that all keys together may take, milliseconds: somebody waits for the build. */
+/** Deadline for fetching all keys, milliseconds; a user is waiting. */
 const PINNING_MS = 60_000
 
 /**
- * The deployment with the public keys of its attestors, and of its policy bundles, in AWS KMS, so that its functions verify without asking KMS, and without credentials for
- * it. Keys of Vault, and those that policies compute, are asked for as ever. Throws `CONFIG_INVALID` where `kms.verifyRemotely` wants KMS asked
- * about every signature, and otherwise what the first key failed with, with all that could not be had or cannot verify.
+ * Embeds the AWS KMS public keys of the attestors and of the policy bundle signer in the
+ * deployment, so that the functions verify without KMS calls or credentials. Vault keys and keys
+ * computed by expressions are still fetched at run time. Throws `CONFIG_INVALID` if
+ * `kms.verifyRemotely` is set. If keys are unavailable or unusable, throws the first one's error
+ * code with a fault for each.
  */
 export async function pinKeys(
   { config, policies }: Deployment,
@@ -65,7 +67,7 @@ async function pinned(key: KmsKey, kms: KmsPort, signal: AbortSignal): Promise<P
   return { ...key, ...answer, spki: toBase64(spki) }
 }
 
-/** Throws what a function would throw with this key. */
+/** Loads the pinned key as a function would, so that an unusable key fails now. */
 async function check(
   reference: string,
   key: PinnedKey,
@@ -80,7 +82,7 @@ async function check(
   await createKmsKeys({ port, now, ...config.kms }).publicKey(reference, signal)
 }
 
-/** Computed references are none before there is a request. */
+/** False for computed references too: they have no value until there is a request. */
 function isAws(reference: string): boolean {
   return reference.startsWith('awskms:')
 }

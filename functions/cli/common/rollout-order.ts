@@ -1,4 +1,4 @@
-/** Said with everything that is to be deployed: no command that makes it can know which names the webhooks of a cluster hold. */
+/** Printed by `build` and `bundle`, which cannot know the policies a cluster's webhooks name. */
 export const ROLLOUT_ORDER = `A webhook that names a policy which the functions lack denies everything (docs/changing-policies.md):
   policy added    deploy this, then apply \`countersign webhooks\`
   policy removed  apply \`countersign webhooks\` in every cluster, then deploy this

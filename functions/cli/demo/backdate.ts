@@ -7,8 +7,9 @@ import type { KeyRing } from '#shared/outcome/types.ts'
 import { annotationsOf, metadataOf } from './pod.ts'
 
 /**
- * A Pod of prod-eu with the seal that it would have, had it been admitted so many milliseconds earlier. Built functions go by the real clock and
- * nobody wants to wait for a seal to end, but the demo owns the KMS and so the sealing key. A seal that does not open stays as it is.
+ * Reseals a prod-eu Pod as if it had been admitted `ms` earlier. The built functions use the real
+ * clock, so instead of waiting for a seal to expire the demo uses the sealing key in its own KMS. A
+ * Pod whose seal does not open is returned unchanged.
  */
 export async function backdated(
   object: JsonObject,

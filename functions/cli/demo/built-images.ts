@@ -1,12 +1,15 @@
 import { ISSUER, SUBJECT } from '#functions/local/sigstore/authority.ts'
 
-/** Type of a provenance as SLSA defines it. */
+/** The predicate type of SLSA provenance. */
 export const PROVENANCE = 'https://slsa.dev/provenance/v1'
 
-/** Who has to have built an image. */
+/** The builder id that the policy requires. */
 export const BUILDER = 'https://ci.example.com/builder'
 
-/** Every image carries a provenance by the release workflow, and that names the right builder. `mirror` is where Sigstore's root is from. */
+/**
+ * A policy that requires provenance signed by the release workflow and naming `BUILDER`. `mirror`
+ * is the TUF repository of the trusted root.
+ */
 export function builtImages(mirror: string): string {
   return `apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy

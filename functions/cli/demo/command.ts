@@ -13,7 +13,7 @@ interface DemoOptions {
   output: Format
 }
 
-/** `countersign demo`: the whole story on embedded parts, scenario by scenario. */
+/** `countersign demo`: runs end-to-end scenarios against in-process emulators. */
 export function demoCommand(cli: Cli): Command {
   return new Command('demo')
     .description('Play the whole story on embedded parts: registry, KMS, functions, API server.')
@@ -28,7 +28,7 @@ async function demo(io: Io, options: DemoOptions): Promise<ExitCode> {
   return playScenarios(io, chosenScenarios(options.scenario), options)
 }
 
-/** Plays scenarios on a stage of their own and prints them. 1 when any verdict is not the right one. */
+/** Runs scenarios on a fresh stage and prints them. Returns 1 if any assertion fails. */
 export async function playScenarios(
   io: Io,
   scenarios: readonly Scenario[],
@@ -59,7 +59,7 @@ function chosenScenarios(names: readonly string[] | undefined): readonly Scenari
   return SCENARIOS.filter(({ name }) => names.includes(name))
 }
 
-/** Plays one after the other; as text, each is printed as soon as it is over. */
+/** Runs scenarios sequentially; text output is printed as each one finishes. */
 async function playAll(
   io: Io,
   stage: Stage,

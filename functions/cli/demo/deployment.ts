@@ -12,7 +12,10 @@ import { EXCUSED_POLICY, exceptionTexts } from './excuses.ts'
 import { POLICY_FILE, POLICY_TEXT } from './policy.ts'
 import { REVIEWED_POLICY, reviewed } from './reviewed.ts'
 
-/** Policies of the demo: the one that ships, the same with other validationActions or a workflow instead of a key, one of how images are built, one with exceptions, and one for image reviews. */
+/**
+ * The demo's policies: the shipped example, its Audit, Warn, keyless, exception and image review
+ * variants, and a provenance policy.
+ */
 export type PolicyName =
   | 'signed-images'
   | 'signed-images-audit'
@@ -23,7 +26,7 @@ export type PolicyName =
   | 'built-images'
 export type ClusterName = 'prod-eu' | 'prod-us'
 
-/** What the demo's config points at. */
+/** The emulators and tokens that the demo's config refers to. */
 export interface Surroundings {
   registryHost: string
   kms: { url: string; region: string }
@@ -52,7 +55,7 @@ export async function demoDeployment(surroundings: Surroundings): Promise<Deploy
   const loaded = await loadPolicies(files, {
     kmsRegion: kms.region,
     kmsEndpoints: [kms.url],
-    // What `countersign trust` keeps in a file for a mirror.
+    // Stands in for the file that `countersign trust` would write for this mirror.
     trustedRoot: (mirror) =>
       mirror === MIRROR ? JSON.stringify(sigstore.trustedRoot()) : undefined,
   })
@@ -70,7 +73,7 @@ function variant(text: string, name: PolicyName, action: 'Deny' | 'Audit' | 'War
     .replace('validationActions: [Deny]', `validationActions: [${action}]`)
 }
 
-/** The policy with an attestor of the release workflow in the place of the release key. */
+/** The policy with a keyless attestor for the release workflow instead of the release key. */
 function keyless(text: string): string {
   const attestor = `      cosign:
         keyless:
@@ -100,13 +103,13 @@ async function demoConfig({ registryHost, kms, tokens }: Surroundings, kmsHost: 
     outcomes: { key: { kms: `awskms://${kmsHost}/${SEAL_KEY}` } },
     kms: { region: kms.region, endpoints: [kms.url] },
     registries: { plainHttp: [registryHost] },
-    // Nobody reads them, and they would still be written after the last answer.
+    // The demo does not read events, and they would be logged after the last response.
     events: { log: false },
     clusters,
   })
 }
 
-/** The TUF repository that the demo's own Sigstore would have. Nobody asks it: its trusted root is in the policy once it is loaded. */
+/** A placeholder TUF URL. It is never contacted: the trusted root is compiled into the policy. */
 const MIRROR = 'https://tuf.example.com'
 
 /** Aliases of the demo's two KMS keys; the first is named in the policy. */

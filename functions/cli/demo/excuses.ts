@@ -1,11 +1,11 @@
-/** Name of the policy that the exceptions of the demo are about. */
+/** The policy that the demo's PolicyExceptions refer to. */
 export const EXCUSED_POLICY = 'signed-images-excused'
-/** The repository whose image is excused. */
+/** The repository whose image is exempt. */
 export const EXCUSED_REPOSITORY = 'shop/legacy'
 /** The namespace where the policy is skipped. */
 export const SKIPPED_NAMESPACE = 'lab'
 
-/** Exceptions from that policy: one for an image, one for all of a namespace. */
+/** Two PolicyException documents: one for an image, one for a whole namespace. */
 export function exceptionTexts(): string {
   const policyRefs = [{ kind: 'ImageValidatingPolicy', name: EXCUSED_POLICY }]
   const document = (name: string, namespace: string, spec: object) =>

@@ -13,18 +13,18 @@ import { sealOutcomes } from '#shared/outcome/seal.ts'
 import { type DemoImage, pinnedReference } from './images.ts'
 import { pod } from './pod.ts'
 
-/** What the forger has read: a Pod that was admitted, with its seal, and the image in it. */
+/** An admitted Pod with its seal, and its image: the forger's template. */
 export interface Model {
   object: JsonObject
   image: DemoImage
 }
 
-/** A lifetime as ours, milliseconds. */
+/** The lifetime of a genuine seal, milliseconds. */
 const LIFETIME_MS = 120_000
 
 /**
- * A Pod with an image nobody signed and annotations that say otherwise: a passing outcome, and a seal that is right in every
- * respect (version, key id, facts, context, times) but made with the forger's own key.
+ * A Pod with an unsigned image and forged annotations: a passing outcome, and a seal with valid
+ * version, key id, facts, context and times, but a MAC under the forger's own key.
  */
 export function forgedPod(name: string, image: DemoImage, model: Model): JsonObject {
   const [, kid = '', body = ''] = annotationOf(model.object, SEAL)?.split('.') ?? []

@@ -2,7 +2,7 @@ import { Hono } from 'hono/tiny'
 import type { App } from '#functions/door/app.ts'
 import type { HttpEvent, HttpResult } from '#functions/entries/lambda/handler.ts'
 
-/** What a Function URL does: a request becomes an event, and the function's result the response. */
+/** Emulates a Lambda Function URL: maps each request to an event and the result to a response. */
 export function functionUrl(invoke: (event: HttpEvent) => Promise<HttpResult>): App {
   const app: App = new Hono()
   app.all('*', async ({ req, env }) => {

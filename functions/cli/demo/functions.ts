@@ -14,12 +14,12 @@ import { type LambdaProcess, lendProcess } from './lambda-process.ts'
 
 /** The Lambda bundles of a deployment, as `countersign build` writes them. */
 export interface BuiltFunctions {
-  /** Starts all of them with nothing in memory. `preloaded`: but for their code, every chunk of it. */
+  /** Starts fresh instances with empty caches. `preloaded` also imports all lazy chunks. */
   start(options?: { preloaded?: boolean }): Promise<RunningFunctions>
   remove(): void
 }
 
-/** The functions, each with a memory of its own, behind TLS. */
+/** The running functions, each with its own module state, served over TLS. */
 export interface RunningFunctions {
   /** `https://127.0.0.1:<port>` of each. */
   mutate: string
@@ -90,7 +90,7 @@ async function startFunctions(
   }
 }
 
-/** Node loads a file once, so a function that remembers nothing is loaded from a copy. */
+/** Imports from a copy of the folder, which bypasses Node's module cache for a cold instance. */
 async function freshHandler(bundle: string, preloaded: boolean): Promise<LambdaHandler> {
   const copy = `${bundle}-${randomUUID()}`
   await cp(bundle, copy, { recursive: true })

@@ -33,7 +33,10 @@ export const OTHER_WORKFLOW = 'https://ci.example.com/shop/api/test.yml@refs/hea
 
 const TAG = '1.0'
 
-/** Pushes images and signs them. The release key stays in KMS; the other one is somebody else's; workflows have none for longer than minutes. */
+/**
+ * Pushes and signs demo images with the release key in KMS, an untrusted local key, or a workflow's
+ * short-lived keyless certificate.
+ */
 export function createImages(registry: LocalRegistry, release: Signer, sigstore: LocalSigstore) {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const other = localSigner(privateKey)
@@ -80,7 +83,7 @@ export function createImages(registry: LocalRegistry, release: Signer, sigstore:
       const reference = `${registry.host}/${repository}:${TAG}`
       return { reference, repository, digest: descriptor.digest }
     },
-    /** Attaches what the release workflow attests about an image, in a bundle. */
+    /** Attaches an attestation by the release workflow, as a Sigstore bundle. */
     async attest(image: DemoImage, predicateType: string, predicate: JsonValue): Promise<void> {
       const { repository, digest, reference } = image
       const target = { url: registry.url, repository }
@@ -90,7 +93,7 @@ export function createImages(registry: LocalRegistry, release: Signer, sigstore:
       const attested = { predicateType, predicate, layout: 'dsse' as const }
       await attest(target, { descriptor, reference }, keylessSigner(sigstore), attested)
     },
-    /** Removes an image's signature from the registry, as somebody would who withdraws a release. */
+    /** Deletes an image's signature tag, as when a release is withdrawn. */
     withdraw({ repository, digest }: DemoImage): void {
       registry.repositories.get(repository)?.tags.delete(signatureTag(digest))
     },

@@ -1,14 +1,17 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 
-/** This process, lent to Lambda bundles: they take their secrets from its environment and write their log to its standard output. */
+/**
+ * Hosts Lambda handlers in this process. They read secrets from `process.env` and log to standard
+ * output, so both are patched.
+ */
 export interface LambdaProcess {
-  /** Runs code of a bundle. What that writes goes to `log`; what anybody else writes meanwhile is printed as ever. */
+  /** Runs `work` with its standard output sent to `log`; concurrent output is unaffected. */
   run<T>(log: (line: string) => void, work: () => T): T
   /** Puts environment and output back as they were. */
   restore(): void
 }
 
-/** Sets these variables, unsets those that are undefined, and diverts the output of bundles, until it is restored. */
+/** Applies `env` (undefined unsets a variable) and intercepts standard output until `restore`. */
 export function lendProcess(env: NodeJS.ProcessEnv): LambdaProcess {
   const before = Object.fromEntries(Object.keys(env).map((name) => [name, process.env[name]]))
   const logs = new AsyncLocalStorage<(line: string) => void>()

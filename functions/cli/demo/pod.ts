@@ -1,8 +1,7 @@
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 
-/** What makes one Pod of the demo differ from another. */
 export interface PodFields {
-  /** A name that ends in `-` is only the beginning of one: `generateName`. */
+  /** A name that ends in `-` is used as `generateName`. */
   name: string
   image: string
   /** The image of an init container; none when absent. */
@@ -11,7 +10,7 @@ export interface PodFields {
   annotations?: JsonObject
 }
 
-/** Namespace of Pods that name none. */
+/** The default namespace of demo Pods. */
 export const NAMESPACE = 'shop'
 
 /** A Pod as a developer writes it. */
@@ -50,12 +49,10 @@ export function imagesOf(object: JsonObject | null): string[] {
   )
 }
 
-/** Annotations of an object. */
 export function annotationsOf(object: JsonObject | null): JsonObject {
   return memberOf(metadataOf(object), 'annotations')
 }
 
-/** Labels of an object. */
 export function labelsOf(object: JsonObject | null): JsonObject {
   return memberOf(metadataOf(object), 'labels')
 }

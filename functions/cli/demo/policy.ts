@@ -1,7 +1,9 @@
 /** The file that the demo's policy ships as. */
 export const POLICY_FILE = 'infra/policies/signed-images.yaml'
 
-/** The policy as it ships. The demo holds it, because whoever follows it edits or removes the file, and its story goes on. */
+/**
+ * A copy of the shipped policy, so that the demo still works after users edit or delete the file.
+ */
 export const POLICY_TEXT = `# Every image of a Pod carries a signature by the release key; whatever does not stays out. It is about Pods, whoever makes them:
 # a Deployment of other images gets in, and its Pods do not. A policy whose only resource is pods would stand for the controllers
 # of Pods as well (autogen); this one names ephemeral containers too, so nothing is generated from it.

@@ -78,7 +78,7 @@ function bodyLines({ request, response }: WebhookCall): string[] {
   return JSON.stringify({ request, response }, null, 2).split('\n')
 }
 
-/** One patch operation on one line: the value's end gives way, the place does not. */
+/** Formats a patch operation on one line, truncated to `room` if it has a value. */
 function patchText(operation: JsonPatchOperation, room: number): string {
   const place = `${operation.op} ${'from' in operation ? `${operation.from} → ` : ''}${operation.path}`
   return 'value' in operation ? cut(`${place} = ${valueText(operation.value)}`, room) : place

@@ -1,7 +1,10 @@
-/** Name of the policy that is asked about image reviews. */
+/** The policy that decides the demo's image reviews. */
 export const REVIEWED_POLICY = 'reviewed-images'
 
-/** The policy without what an ImageReview does not carry: what was there before, and volumes. Its message names an image once, whatever lists it is in. */
+/**
+ * Strips from the policy what an ImageReview lacks, `oldObject` and volumes, and deduplicates the
+ * images in its message.
+ */
 export function reviewed(text: string): string {
   return text
     .replace('name: signed-images', `name: ${REVIEWED_POLICY}`)

@@ -3,7 +3,7 @@ import { type DemoImage, pinnedReference } from './images.ts'
 import { imagesOf } from './pod.ts'
 import { type Stage, type Staged, VALIDATING } from './stage.ts'
 
-/** A story of the demo: one or more submissions, each with what has to come out of it. */
+/** One or more submissions to the API server, each with assertions on its outcome. */
 export interface Scenario {
   /** For `--scenario`. */
   name: string
@@ -13,19 +13,18 @@ export interface Scenario {
 
 /** One submission and its outcome. */
 export interface Act {
-  /** What was sent, for people. */
+  /** A human-readable description of the submission. */
   sent: string
   admission: Staged
   checks: readonly Assertion[]
 }
 
-/** Something that has to be true of an admission, and whether it is. */
+/** An expectation about an admission, and whether it holds. */
 export interface Assertion {
   what: string
   holds: boolean
 }
 
-/** A scenario that was played. */
 export interface Played {
   name: string
   title: string
@@ -44,18 +43,18 @@ export async function play(scenario: Scenario, stage: Stage): Promise<Played> {
   return { name, title, ok, acts, ms: performance.now() - started }
 }
 
-/** The submission was let in. */
+/** Asserts that the submission was admitted. */
 export function admitted(admission: Admission): Assertion {
   return { what: 'admitted', holds: admission.allowed }
 }
 
-/** The stored object names the image by exactly this digest, behind the reference the user wrote. */
+/** Asserts that the stored image is the user's reference with exactly this digest appended. */
 export function pinned(admission: Admission, image: DemoImage): Assertion {
   const [stored] = imagesOf(admission.object)
   return { what: 'pinned to the digest', holds: stored === pinnedReference(image) }
 }
 
-/** The validating webhook refused the submission, with this message or one that matches. */
+/** Asserts that the validating webhook denied the submission with this message or pattern. */
 export function denied(admission: Admission, message: string | RegExp): Assertion {
   const prefix = `admission webhook "${VALIDATING}" denied the request: `
   const said = admission.message.slice(prefix.length)
@@ -67,7 +66,7 @@ export function denied(admission: Admission, message: string | RegExp): Assertio
   }
 }
 
-/** ImagePolicyWebhook refused the submission, with this reason of its backend. */
+/** Asserts that the review plugin denied the submission with this reason from its backend. */
 export function deniedByReview(
   { allowed, message, imageReviews }: Admission,
   reason: string,
@@ -78,50 +77,50 @@ export function deniedByReview(
   return { what: holds ? 'denied for the right reason' : `expected a denial with ${reason}`, holds }
 }
 
-/** The API server asked about all images of the Pod, and got an answer. */
+/** Asserts that the image review listed `count` images and was answered. */
 export function reviewedImages({ imageReviews: [review] }: Admission, count: number): Assertion {
   const asked = review?.spec.containers
   const holds = review?.status !== undefined && Array.isArray(asked) && asked.length === count
   return { what: `asked about ${count} images`, holds }
 }
 
-/** What `signed-images` says of an image without a signature by the release key. */
+/** The denial message of `signed-images` for this image. */
 export function unsigned(image: DemoImage): string {
   return `Policy signed-images failed: not signed by the release key: ${pinnedReference(image)}`
 }
 
-/** What `signed-images-keyless` says of an image without a signature by the release workflow. */
+/** The denial message of `signed-images-keyless` for this image. */
 export function unsignedByWorkflow(image: DemoImage): string {
   return `Policy signed-images-keyless failed: not signed by the release workflow: ${pinnedReference(image)}`
 }
 
-/** The call of this phase made no request to the registry and none to KMS. */
+/** Asserts that this phase made no registry or KMS request. */
 export function offline(admission: Admission, phase: ChainStage): Assertion {
   const { used } = callOf(admission, phase) ?? { used: { missing: 1 } }
   const holds = Object.values(used).every((count) => count === 0)
   return { what: `${phase}: 0 registry and 0 KMS requests`, holds }
 }
 
-/** Validate opened the seal and made no request to the registry. */
+/** Asserts that validate opened the seal and made no registry request. */
 export function sealCounts(admission: Staged): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry
   return { what: 'the seal counts', holds: admission.seal === 'open' && requests === 0 }
 }
 
-/** Validate refused the seal and asked the registry itself. */
+/** Asserts that validate refused the seal and queried the registry itself. */
 export function sealRefused(admission: Staged): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry ?? 0
   const refused = admission.seal?.startsWith('refused: ') ?? false
   return { what: 'the seal is refused, the image verified live', holds: refused && requests > 0 }
 }
 
-/** Validate asked the registry itself: the seal, if it opened, says nothing about this image. */
+/** Asserts that validate queried the registry, so no seal covered this image. */
 export function verifiedLive(admission: Admission): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry ?? 0
   return { what: 'the image is verified live', holds: requests > 0 }
 }
 
-/** Every call was answered within so many milliseconds. */
+/** Asserts that every webhook call took less than `ms`. */
 export function within(admission: Admission, ms: number): Assertion {
   return { what: `answered within ${ms} ms`, holds: admission.calls.every((call) => call.ms < ms) }
 }

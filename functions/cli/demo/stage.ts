@@ -32,28 +32,28 @@ export interface SubmissionRoute {
   policy?: PolicyName
   /** False: the mutating webhook is not registered. */
   mutating?: boolean
-  /** The API server asks with ImagePolicyWebhook, and with no validating webhook. */
+  /** Use the review plugin instead of the validating webhook. */
   imageReview?: true
   reinvocation?: 'Never' | 'IfNeeded'
   timeoutSeconds?: number
-  /** Functions that were just started and have nothing in memory, instead of those that have been running all along. */
+  /** Use freshly started functions with empty caches instead of the warm ones. */
   cold?: boolean
-  /** Cold functions have loaded all their code, so that the time of an answer is that of waiting for others, also on a busy machine. */
+  /** Preload the code of cold functions, so that timings reflect I/O even on a busy machine. */
   preloaded?: boolean
   /** Other mutating webhooks, after ours. */
   later?: readonly OtherWebhook[]
 }
 
-/** The embedded parts that scenarios play on. */
+/** The emulators and functions that scenarios run against. */
 export interface Stage {
-  /** What is running where, a line each. */
+  /** Lines that list the components and their addresses. */
   readonly description: readonly string[]
   readonly registry: LocalRegistry
   readonly kms: KmsEmulator
-  /** An admitted Pod as it would be had it been admitted so many milliseconds earlier. */
+  /** Reseals an admitted Pod as if it had been admitted `ms` earlier. */
   backdated(object: JsonObject, ms: number): Promise<JsonObject>
   image(name: string, by: DemoSignature): Promise<DemoImage>
-  /** Attaches what the release workflow attests about an image. */
+  /** Attaches an attestation by the release workflow. */
   attest(image: DemoImage, predicateType: string, predicate: JsonValue): Promise<void>
   withdraw(image: DemoImage): void
   /** Submits an object to the API server as CREATE. */
@@ -61,13 +61,13 @@ export interface Stage {
   close(): Promise<void>
 }
 
-/** An admission, and what validate made of the seal by its own log: `open`, `absent`, `refused: …`. */
+/** An admission with the seal status that validate logged: `open`, `absent`, `refused: …`. */
 export type Staged = Admission & { readonly seal: string | undefined }
 
 export const MUTATING = 'mutate.countersign.dev'
 export const VALIDATING = 'validate.countersign.dev'
 
-/** The local KMS wants requests to be signed, and does not care by whom. */
+/** The local KMS requires signed requests but accepts any credentials. */
 const CREDENTIALS = { accessKeyId: 'DEMO', secretAccessKey: 'demo' }
 const ENV = {
   AWS_ACCESS_KEY_ID: 'DEMO',
@@ -85,7 +85,7 @@ export async function openStage(): Promise<Stage> {
   try {
     return await openOn(registry, kms, closeServices)
   } catch (thrown) {
-    // What listens would keep the process alive.
+    // Listening servers would keep the process alive.
     await closeServices()
     throw thrown
   }

@@ -35,9 +35,9 @@ interface DevOptions {
   state: string
 }
 
-/** Names under which a machine calls itself, also from its containers. */
+/** Host names of the local machine, including the one that its containers use. */
 const HOSTS = ['localhost', '127.0.0.1', '::1', 'host.docker.internal']
-/** Editors write a file in several steps; this long without another one is the end of it. Milliseconds. */
+/** Debounce interval, milliseconds: editors save a file in several steps. */
 const SETTLE_MS = 100
 const SEAL_SECRET = 'COUNTERSIGN_DEV_SEAL'
 
@@ -85,7 +85,7 @@ async function listen(options: NodeServerOptions & { port: number }): Promise<No
   }
 }
 
-/** The app of the last deployment that loaded, behind one that stays the same. */
+/** A stable front app that forwards to the most recent deployment that loaded successfully. */
 class DevServer {
   readonly front: App = new Hono()
   readonly #io: Io
@@ -118,7 +118,7 @@ class DevServer {
     this.#io.err(faultList(warnings))
   }
 
-  /** Takes over what is on disk now; with a fault in it, the last good deployment goes on. */
+  /** Reloads from disk; on error, keeps serving the last good deployment. */
   async reload(config: string): Promise<void> {
     try {
       const files = await readDeployment(config)
@@ -132,8 +132,8 @@ class DevServer {
 }
 
 /**
- * The config with one more token for every cluster, and with a sealing key that lives as long as this process: seals of a
- * development machine must not count in production, and need no KMS.
+ * Adds the development token to every cluster and switches to a per-process sealing key, so that
+ * development seals are invalid in production and need no KMS.
  */
 async function forDevelopment(config: Config, token: string): Promise<Config> {
   const hash = await hashOf(token)
@@ -142,12 +142,15 @@ async function forDevelopment(config: Config, token: string): Promise<Config> {
     tokens: [...cluster.tokens, hash],
   }))
   const key = { kind: 'secrets', secrets: [{ id: 'dev', env: SEAL_SECRET }] } as const
-  // What is on disk is what somebody works on.
+  // Serve the policies being edited on disk, not those of a policy bundle.
   const { policyBundle: _, ...rest } = config
   return { ...rest, clusters, outcomes: { ...config.outcomes, key } }
 }
 
-/** Calls `changed` after every change of these files or of a policy, never twice at once. Returns what ends it. */
+/**
+ * Calls `changed`, never concurrently, when one of these files or a policy changes. Returns a
+ * function that stops watching.
+ */
 function watchFiles(
   files: readonly string[],
   policies: string,
@@ -184,7 +187,7 @@ function watchFiles(
 
 const isFolderThere = (file: string) => existsSync(path.dirname(file))
 
-/** A folder with all below it; for a file, or for what is gone, the folder it is in. */
+/** A folder and all its subfolders; for a file or a missing path, its parent folder. */
 function foldersOf(where: string): string[] {
   if (!statSync(where, { throwIfNoEntry: false })?.isDirectory()) return [path.dirname(where)]
   const below = readdirSync(where, { recursive: true, withFileTypes: true })

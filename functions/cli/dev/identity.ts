@@ -4,7 +4,9 @@ import { writeWhole } from '#functions/disk/write.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
 import { newToken } from '../common/token.ts'
 
-/** Who `countersign dev` is to its callers: certificates and a token. Kept, so that a webhook configuration stays right after a restart. */
+/**
+ * The certificates and token of `dev`, persisted so that webhook configurations survive restarts.
+ */
 export interface DevIdentity {
   certificates: DevCertificates
   token: string
@@ -21,8 +23,9 @@ const FILE = 'dev.json'
 const RENEW_AFTER_MS = 180 * 86_400_000
 
 /**
- * The identity kept in this folder, or a new one where there is none, it is old, or it is for other hosts. Only its owner may read it.
- * Throws `CONFIG_INVALID` where it cannot be kept.
+ * Loads the identity from this folder, and issues new certificates if they are missing, old or for
+ * other hosts. The file is readable by its owner only. Throws `CONFIG_INVALID` if it cannot be
+ * written.
  */
 export async function devIdentity(folder: string, hosts: readonly string[]): Promise<DevIdentity> {
   const file = path.join(folder, FILE)
@@ -35,7 +38,7 @@ export async function devIdentity(folder: string, hosts: readonly string[]): Pro
     issuedAt: Date.now(),
   }
   const files = [
-    // The folder is nothing to commit, wherever it is.
+    // Keep the folder out of git, wherever it is.
     { file: path.join(folder, '.gitignore'), content: '*\n' },
     { file, content: JSON.stringify(made), mode: 0o600 },
     { file: path.join(folder, 'ca.pem'), content: made.certificates.ca },
@@ -44,7 +47,7 @@ export async function devIdentity(folder: string, hosts: readonly string[]): Pro
   return made
 }
 
-/** What an earlier run left, or undefined: whatever is not readable is made anew. */
+/** The stored identity, or undefined if it is missing or unreadable. */
 async function readStored(file: string): Promise<Stored | undefined> {
   try {
     // This file is ours; a damaged one fails the check that follows.

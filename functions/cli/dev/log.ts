@@ -1,7 +1,7 @@
 import type { LogPort } from '#shared/ports.ts'
 import type { Io } from '../common/io.ts'
 
-/** A LogPort that prints one line per request: time, phase, verdict, object, what it took, and why not. */
+/** A LogPort that prints each request: time, phase, verdict, object, cost and denial message. */
 export function devLog(io: Io): LogPort {
   return (record) => {
     const line = lineOf(io, record)
@@ -13,7 +13,7 @@ function lineOf(io: Io, record: Readonly<Record<string, unknown>>): string | und
   switch (record.event) {
     case 'decision':
       return decisionLine(io, record)
-    // The line of the decision says it.
+    // Already covered by the decision's line.
     case 'policy':
       return undefined
     case 'refused':
@@ -42,7 +42,7 @@ function decisionLine(io: Io, record: Readonly<Record<string, unknown>>): string
   return `${String(phase).padEnd(8)} ${paint(String(verdict))} ${words(operation, object)}  ${dim(took)}${said}`
 }
 
-/** What is there, in one line. */
+/** Joins the non-empty parts with spaces. */
 function words(...parts: readonly unknown[]): string {
   return parts.filter((part) => part !== undefined && part !== '').join(' ')
 }

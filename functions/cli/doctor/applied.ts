@@ -6,12 +6,13 @@ import { parseJsonOrYaml } from '#shared/yaml.ts'
 import type { AppliedWebhook } from './types.ts'
 
 const KINDS: readonly unknown[] = ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']
-/** The end of a URL of ours; an endpoint may have a path of its own before it. */
+/** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
 const ROUTE = /\/v1\/([^/]+)\/[^/]+\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
 
 /**
- * The webhooks that call the functions as this cluster, out of a file with configurations or lists of them. Throws `CONFIG_INVALID` for any
- * other file, such as the empty one that a failed kubectl leaves: it must not pass for a cluster that names no policy.
+ * Reads this cluster's Countersign webhooks from a file of webhook configurations or Lists of them.
+ * Throws `CONFIG_INVALID` for any other content: the empty file that a failed kubectl leaves must
+ * not look like a cluster without webhooks.
  */
 export async function readApplied(file: string, cluster: string): Promise<AppliedWebhook[]> {
   const documents = documentsOf(file, (await readText(file, 'CONFIG_INVALID')).text)
@@ -31,7 +32,7 @@ function documentsOf(file: string, text: string): JsonValue[] {
   try {
     return parseJsonOrYaml(text)
   } catch (cause) {
-    // The place alone: what the parser says could quote a URL, which holds the token.
+    // Report only the position: the parser's message could quote a URL with the token.
     const place = toAdmissionError(cause, 'reading').faults[0]?.path ?? '1:1'
     const message = `--applied ${file}: neither YAML nor JSON at ${place}`
     throw new AdmissionError('CONFIG_INVALID', message, { cause })

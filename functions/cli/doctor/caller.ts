@@ -2,7 +2,7 @@ import { Agent, request } from 'node:https'
 import { performance } from 'node:perf_hooks'
 import type { Patient } from './types.ts'
 
-/** An answer, and how long it took. */
+/** An HTTP response and its latency. */
 export interface Answered {
   status: number
   text: string
@@ -12,12 +12,12 @@ export interface Answered {
   ms: number
 }
 
-/** Longest answer that is read, characters: a review's is a fraction of it. */
+/** Cap on the response body, characters; far above the size of a real review response. */
 const MAX_ANSWER_CHARS = 4_000_000
 /** Longer than an API server ever waits, milliseconds. */
 const TIMEOUT_MS = 35_000
 
-/** Calls as an API server makes them: over connections that are kept, to a host whose certificate is checked. */
+/** An HTTPS client that behaves like the API server's: keep-alive and certificate verification. */
 export class Caller {
   readonly #patient: Patient
   readonly #agent: Agent

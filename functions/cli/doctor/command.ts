@@ -33,7 +33,7 @@ interface DoctorOptions {
   output: Format
 }
 
-/** `countersign doctor`: what a cluster will meet at the endpoint, looked at from here. */
+/** `countersign doctor`: probes the deployed endpoint as a cluster's API server would call it. */
 export function doctorCommand(cli: Cli): Command {
   return new Command('doctor')
     .description('Look at the endpoint as the API server of a cluster will, and say what is wrong.')
@@ -68,7 +68,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
   return checks.some(({ status }) => status === 'fail') ? 1 : 0
 }
 
-/** Whom to ask, and the endpoint as it was given. */
+/** Resolves the options to what is probed, and also returns the endpoint as it was given. */
 async function toPatient(
   io: Io,
   options: DoctorOptions,
@@ -130,13 +130,13 @@ async function clientOf({
     createSecureContext(client)
     return client
   } catch (cause) {
-    // What it says of them could quote the key.
+    // Node's error message could quote the key.
     const message = '--client-cert and --client-key are no PEM certificate and its key'
     throw new AdmissionError('CONFIG_INVALID', message, { cause })
   }
 }
 
-/** Throws `CONFIG_INVALID` for what no header can hold. */
+/** Reads a bearer token. Throws `CONFIG_INVALID` unless it is valid in an HTTP header. */
 async function bearerOf(file: string): Promise<string> {
   const bearer = await textOf(file)
   if (/^[\x21-\x7e]+$/.test(bearer)) return bearer

@@ -7,11 +7,11 @@ import { type Door, routeUrl } from './doors.ts'
 import { type Diagnosis, fail, ok, type Patient, warn } from './types.ts'
 
 const DAY_MS = 86_400_000
-/** Certificates that renew themselves do so earlier than this. */
+/** Automatic renewal would have replaced a certificate with fewer days left than this. */
 const ENDS_SOON_DAYS = 14
 const CONNECT_TIMEOUT_MS = 10_000
 
-/** Whether an API server takes the URLs at all. */
+/** Checks the URLs against the API server's validation rules and the length limit. */
 export function checkUrl(patient: Patient, door: Door): Diagnosis {
   const urls = door.routes.map((route) => routeUrl(patient, door, route))
   const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['no URL that can be called']
@@ -30,7 +30,7 @@ export function checkUrl(patient: Patient, door: Door): Diagnosis {
   return ok('url', `${door.url}/v1/${patient.cluster.name}/<token>/${below}`)
 }
 
-/** Whether the host has an address, and one that others can reach. */
+/** Checks that the host resolves, and warns about loopback and private addresses. */
 export async function checkDns({ url }: Door): Promise<Diagnosis> {
   const host = hostOf(url)
   try {
@@ -53,14 +53,14 @@ export async function checkDns({ url }: Door): Promise<Diagnosis> {
   }
 }
 
-/** What the handshake of an API server would see: HTTP/1.1 alone, the host by name, public authorities or the caBundle. */
+/** Checks a TLS handshake like the API server's: HTTP/1.1 only, SNI, public CAs or the caBundle. */
 export async function checkTls(patient: Patient, { url }: Door): Promise<Diagnosis[]> {
   const socket = await handshake(patient, url)
   if (socket instanceof Error) return [refusedHandshake(socket)]
   try {
     const certificate = socket.getPeerCertificate()
     const protocol = socket.getProtocol() ?? 'unknown'
-    // Set on sockets that were let through without being authorized.
+    // Set when verification failed but `rejectUnauthorized: false` let the handshake finish.
     const reason: unknown = socket.authorized ? undefined : socket.authorizationError
     return [
       reason === undefined
@@ -82,7 +82,7 @@ function handshake({ ca, client, signal }: Patient, url: string): Promise<TLSSoc
       host,
       port: Number(new URL(url).port || 443),
       ...(isIP(host) === 0 && { servername: host }),
-      // Whoever it is gets nothing but this handshake before it is known that they are the right ones.
+      // Lets a bad certificate be diagnosed. Nothing but the handshake is sent on this socket.
       rejectUnauthorized: false,
       ALPNProtocols: ['http/1.1'],
       minVersion: 'TLSv1.2',

@@ -1,14 +1,14 @@
 import type { EndpointName } from '#functions/deployment/endpoints.ts'
 import type { NamedPolicies, Patient } from './types.ts'
 
-/** One place of the endpoint, and which functions are called there. */
+/** One base URL of the endpoint, and the routes served there. */
 export interface Door {
   /** `https://host[:port][/path]` without a slash at the end. */
   url: string
   routes: readonly Route[]
 }
 
-/** What an API server calls, as its path ends. */
+/** A function that the API server calls, named as in the URL path. */
 export type Route = 'mutate' | 'validate' | 'image-review'
 
 const ROUTES: readonly (readonly [Route, EndpointName])[] = [
@@ -17,7 +17,7 @@ const ROUTES: readonly (readonly [Route, EndpointName])[] = [
   ['image-review', 'imageReview'],
 ]
 
-/** The places that this cluster calls, each once: one, or one for each function. */
+/** The distinct base URLs that this cluster calls: one for all functions, or one for each. */
 export function doorsOf({ endpoints, cluster }: Patient): Door[] {
   const byUrl = new Map<string, Route[]>()
   for (const [route, name] of ROUTES) {
@@ -28,7 +28,7 @@ export function doorsOf({ endpoints, cluster }: Patient): Door[] {
   return [...byUrl].map(([url, routes]) => ({ url, routes }))
 }
 
-/** What an API server calls at a door. The path holds the token. */
+/** The full URL of a route. Its path contains the token. */
 export function routeUrl(
   { cluster, token }: Pick<Patient, 'cluster' | 'token'>,
   { url }: Pick<Door, 'url'>,

@@ -9,25 +9,28 @@ import { doctorPod, dryRunReview, imageReviewBody } from './pods.ts'
 import { checkBodyLimit, checkLatency, checkMutate, checkValidate, type Visit } from './reviews.ts'
 import { type Diagnosis, fail, ok, type Patient, skip, warn } from './types.ts'
 
-/** From then on seals and log times go wrong, milliseconds. `Date` counts in seconds, so that less is nothing. */
+/**
+ * Clock skew that distorts seals and log times, milliseconds. The `Date` header's resolution of one
+ * second makes less meaningless.
+ */
 const SKEW_WARN_MS = 5000
-/** From then on signatures of services with clocks, such as AWS, are refused. Milliseconds. */
+/** Clock skew at which services such as AWS may reject signed requests, milliseconds. */
 const SKEW_FAIL_MS = 60_000
-/** For calls that are about the door alone. */
+/** The image in authentication probes, whose verdict is ignored. */
 const DOCTOR_IMAGE = 'registry.example.com/doctor:1'
 
-/** A door as it was found. */
+/** The state of one door during the examination. */
 interface Looked {
   door: Door
-  /** What tells its checks from those of other doors; empty where there is one. */
+  /** Appended to check names to distinguish doors; empty if there is only one. */
   suffix: string
-  /** The check that keeps whatever is behind the door from being asked. */
+  /** The failed check that rules out further calls to this door. */
   closedBy?: string
 }
 
 /**
- * Everything a cluster will meet, one after the other. What cannot be looked at because of something before it is left out, with the reason:
- * whoever has no certificate that counts is not shown the token.
+ * Runs all checks in order. A check whose prerequisite failed is skipped with the reason; in
+ * particular, the token is never sent to a host with an untrusted certificate.
  */
 export async function examine(patient: Patient, image: string): Promise<Diagnosis[]> {
   const doors = doorsOf(patient)
@@ -59,7 +62,7 @@ export async function examine(patient: Patient, image: string): Promise<Diagnosi
 /** The checks of a door, in the order they are made. */
 const OF_DOORS = ['dns', 'tls', 'health', 'auth']
 
-/** Those that rest on a route. */
+/** The checks that depend on each route. */
 const OF_ROUTES: Readonly<Record<Route, readonly string[]>> = {
   mutate: ['mutate'],
   validate: ['validate', 'policies', 'latency', 'clock', 'body'],
@@ -73,7 +76,7 @@ async function lookAt(patient: Patient, door: Door): Promise<Diagnosis[]> {
   return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(patient, door))]
 }
 
-/** Health and authentication of each open door; one that lets in the wrong ones, or not the right ones, is closed. */
+/** Checks health and authentication of each open door, and closes those that fail the latter. */
 async function enter(
   caller: Caller,
   patient: Patient,
@@ -88,7 +91,7 @@ async function enter(
   }
 }
 
-/** What the functions behind open doors say. */
+/** Sends reviews to the functions behind the open doors and checks the responses. */
 async function ask(
   visit: Visit,
   image: string,
@@ -127,7 +130,7 @@ function named(checks: readonly Diagnosis[], suffix: string): Diagnosis[] {
   return checks.map((each) => ({ ...each, check: `${each.check}${suffix}` }))
 }
 
-/** Checks that are not made, because of one that closed the door. */
+/** `skip` diagnoses for the checks that the failure of `closedBy` prevents. */
 function skipped(closedBy: string, suffix: string, names: readonly string[]): Diagnosis[] {
   const why = closedBy === 'tls' ? ': the token is shown to nobody unknown' : ''
   return names.map((check) => skip(check, `not looked at, because of ${closedBy}${suffix}${why}`))
@@ -146,7 +149,7 @@ async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> 
   ]
 }
 
-/** A token that nobody has must get nothing, and the right one an answer. */
+/** Checks that a random token gets 404 and the cluster's token does not. */
 async function checkAuth(caller: Caller, patient: Patient, door: Door): Promise<Diagnosis> {
   const { cluster, bearer, client } = patient
   const route = (['validate', 'mutate'] as const).find((each) => door.routes.includes(each))
@@ -184,7 +187,7 @@ function checkClock(answers: readonly Answered[], now: number): Diagnosis {
   const dates = answers.flatMap(({ date }) => date ?? [])
   const last = dates.at(-1)
   if (last === undefined) return skip('clock', 'no answer has a Date header')
-  // A whole second is lost in the header.
+  // The header is truncated to whole seconds.
   const off = Math.max(0, Math.abs(now - last) - 1000)
   const seconds = Math.round((last - now) / 1000)
   const found =

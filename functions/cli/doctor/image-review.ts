@@ -8,12 +8,12 @@ import { policySetCheck, quoted, type Visit } from './reviews.ts'
 import { type Diagnosis, fail, ok } from './types.ts'
 
 const CHECK = 'image-review'
-/** As an API server asks: its client names how long one request may take. */
+/** The query that the API server's client appends: its per-request timeout. */
 const AS_CLIENT = '?timeout=30s'
 
 /**
- * Whether ImageReviews are answered: to nobody with another token, and to this cluster in a way that ImagePolicyWebhook takes
- * (specs/kubernetes-admission.md 9.2). Rejects where no connection can be had.
+ * Checks that image reviews get 404 with a wrong token, and with the cluster's token a response
+ * that the review plugin accepts. Rejects on connection failure.
  */
 export async function checkImageReview(visit: Visit, image: string): Promise<Diagnosis[]> {
   const { caller, patient, doors } = visit
@@ -43,7 +43,7 @@ export async function checkImageReview(visit: Visit, image: string): Promise<Dia
   return [verdictCheck(read), policies]
 }
 
-/** The `status` of an answer, or what keeps it from being one. */
+/** The `status` of an ImageReview response, or the reason the response is invalid. */
 function readAnswer(text: string): JsonObject | string {
   try {
     const answer = parseJson(text)

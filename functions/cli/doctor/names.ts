@@ -12,11 +12,11 @@ import {
 } from './types.ts'
 
 const SCOPES = ['ivpol', 'nivpol'] as const
-/** Names in one URL: with 253 characters each it is still one that gateways take. */
+/** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
 const NAMES_AT_ONCE = 16
 const UNTOLD = 'the validate function did not say which policies it has'
 
-/** Whether the webhooks of these files can be applied while other policies are deployed. */
+/** Checks that webhooks generated from the local files name only policies that are deployed. */
 export async function checkNames(visit: Visit): Promise<Diagnosis> {
   const check = 'names'
   const lacking = await notDeployed(visit, inFiles(visit))
@@ -31,7 +31,7 @@ export async function checkNames(visit: Visit): Promise<Diagnosis> {
   )
 }
 
-/** Whether the webhooks that the cluster has fit the functions as they are, and as these files will make them. */
+/** Checks the cluster's applied webhooks against both the deployed and the local policies. */
 export async function checkApplied(
   visit: Visit,
   applied: readonly AppliedWebhook[],
@@ -70,13 +70,16 @@ function inFiles({ patient }: Visit): NamedPolicies[] {
   return SCOPES.map((scope) => ({ scope, names: [...patient.names[scope]] }))
 }
 
-/** A URL without names asks about all policies of its scope. */
+/** The names that no webhook covers. A URL without names covers all policies of its scope. */
 function notAsked({ scope, names }: NamedPolicies, webhooks: readonly NamedPolicies[]): string[] {
   const asked = webhooks.filter((each) => each.scope === scope).map((each) => each.names)
   return names.filter((name) => !asked.some((each) => each.length === 0 || each.includes(name)))
 }
 
-/** The names that the validate function does not have, or undefined where it does not tell. It lists none, so groups that it objects to are halved. */
+/**
+ * The policy names that the validate function lacks, or undefined if that cannot be determined. The
+ * function only signals that some name is missing, so failing groups are bisected.
+ */
 async function notDeployed(
   visit: Visit,
   groups: readonly NamedPolicies[],

@@ -30,7 +30,7 @@ export function dryRunReview(object: Readonly<Record<string, unknown>>): {
   return { uid, body: JSON.stringify(body) }
 }
 
-/** A Pod with this image. Where annotations are given they are its own. */
+/** A minimal Pod with this image and these annotations. */
 export function doctorPod(
   image: string,
   annotations?: Readonly<Record<string, string>>,
@@ -47,7 +47,7 @@ export function doctorPod(
   }
 }
 
-/** The body of an ImageReview, as an API server sends it when a Pod with this image is created (specs/kubernetes-admission.md 9.1). */
+/** The ImageReview that the API server sends when a Pod with this image is created. */
 export function imageReviewBody(image: string): string {
   return JSON.stringify({
     kind: 'ImageReview',

@@ -11,23 +11,23 @@ import { type Door, doorFor, routeUrl } from './doors.ts'
 import { doctorPod, dryRunReview } from './pods.ts'
 import { type Diagnosis, fail, type NamedPolicies, ok, type Patient, skip, warn } from './types.ts'
 
-/** Body of the largest object that an API server stores, which is what it may ask about. Characters. */
+/** Size of the largest object that the API server accepts and may send for review, characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
 const MAX_QUOTED_CHARS = 300
 
-/** Who asks whom, and where: doors that nothing is wrong with. */
+/** The client, settings and doors that the review checks share. */
 export interface Visit {
   caller: Caller
   patient: Patient
   doors: readonly Door[]
 }
 
-/** One review, after the checks of the API server. */
+/** A review's response after the API server's validation of it. */
 type Reviewed =
   | { status: 'answered'; response: VerifiedResponse; answered: Answered }
   | { status: 'unusable'; reason: string; answered: Answered }
 
-/** Sends a dry run of an object. Rejects where no connection can be had. */
+/** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
 export async function review(
   { caller, patient, doors }: Visit,
   phase: Phase,
@@ -51,24 +51,24 @@ export async function review(
   }
 }
 
-/** A Pod through the mutate phase, as a dry run: what comes back, and what it makes of the Pod. */
+/** Checks a dry run of the mutate phase, and returns the patched Pod too. */
 export async function checkMutate(
   visit: Visit,
   pod: Record<string, unknown>,
 ): Promise<{ checks: Diagnosis[]; pod: Record<string, unknown> }> {
   const mutated = await review(visit, 'mutate', pod)
-  // Both are JSON; what a patch makes of a Pod is a Pod.
+  // The Pod is JSON, and patching an object yields an object.
   const final =
     mutated.status === 'answered'
       ? (applyPatch(pod as JsonObject, mutated.response.patch) as JsonObject)
       : pod
-  // Told of where it is another than that of the validate phase alone.
+  // Reported only on a mismatch; validate's policy set is always reported.
   const policies = policiesCheck('policies of mutate', mutated, visit.patient)
   const isOther = policies.status === 'fail'
   return { checks: [phaseCheck('mutate', mutated), ...(isOther ? [policies] : [])], pod: final }
 }
 
-/** A Pod through the validate phase, as a dry run: what comes back, and which policies it rests on. */
+/** Checks a dry run of the validate phase: the response, its policy set and audit mode. */
 export async function checkValidate(
   visit: Visit,
   pod: Record<string, unknown>,
@@ -99,7 +99,7 @@ function phaseCheck(phase: Phase, reviewed: Reviewed): Diagnosis {
   return ok(phase, `${found}${told}`)
 }
 
-/** Whether an answer rests on the policies of these files, by the audit annotation that names them. */
+/** Compares the policy set in a response's audit annotation with that of the local files. */
 export function policySetCheck(
   check: string,
   deployed: unknown,
@@ -140,7 +140,7 @@ function modeCheck(reviewed: Reviewed, { cluster }: Patient): Diagnosis | undefi
   )
 }
 
-/** Whether the largest objects arrive: a door that takes less fails every call about them. */
+/** Checks that a maximum-size object gets through; a lower body limit fails every such call. */
 export async function checkBodyLimit(visit: Visit): Promise<Diagnosis> {
   const check = 'body'
   const large = {
@@ -160,7 +160,7 @@ export async function checkBodyLimit(visit: Visit): Promise<Diagnosis> {
     : warn(check, 'a review of 3 MiB is denied for its size', 'raise limits.bodyBytes and deploy')
 }
 
-/** How long reviews take, beside the timeouts of the config. */
+/** Times validate calls against the configured timeout. */
 export async function checkLatency(
   visit: Visit,
   image: string,
@@ -185,7 +185,7 @@ function timeoutOf({ timeouts }: ClusterConfig, phase: Phase): number {
   return timeouts[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
 }
 
-/** The beginning of a text, where it is long. */
+/** Truncates a string for quoting in a diagnosis. */
 export function quoted(text: string): string {
   return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS - 1)}…`
 }

@@ -8,10 +8,10 @@ const MARKS: Readonly<Record<DiagnosisStatus, string>> = {
   skip: 'skip',
 }
 
-/** Room for the name of a check. */
+/** Minimum width of the column of check names. */
 const NAME_CHARS = 8
 
-/** One line for each check, a second one with the fix, and what it comes to. */
+/** Formats one line per diagnosis, another for its fix, and a summary. */
 export function doctorText(io: Io, cluster: string, checks: readonly Diagnosis[]): string {
   const { green, yellow, red, dim, bold } = io.colors
   const paint = { ok: green, warn: yellow, fail: red, skip: dim }

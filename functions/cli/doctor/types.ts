@@ -2,10 +2,10 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 
-/** `skip`: could not be looked at, because of something that is named in `found`. */
+/** `skip`: the check could not run, for the reason given in `found`. */
 export type DiagnosisStatus = 'ok' | 'warn' | 'fail' | 'skip'
 
-/** What was looked at, what was found, and how to mend it. No token is in any of it. */
+/** The result of one check, with a suggested fix. Never contains a token. */
 export interface Diagnosis {
   check: string
   status: DiagnosisStatus
@@ -25,15 +25,15 @@ export interface NamedPolicies {
   names: readonly string[]
 }
 
-/** A webhook that the cluster has. */
+/** A webhook that is applied in the cluster. */
 export interface AppliedWebhook extends NamedPolicies {
   isValidating: boolean
 }
 
-/** Whom to ask, and as whom. */
+/** The endpoint to probe, the credentials to present, and the values to expect. */
 export interface Patient {
   cluster: ClusterConfig
-  /** Where each function is, without what follows. */
+  /** The base URL of each function. */
   endpoints: Endpoints
   token: string
   bearer?: string
@@ -42,11 +42,11 @@ export interface Patient {
   ca?: string
   /** What the audit annotation `image-policy-set` has to be. */
   policySet: string
-  /** The same for answers to ImageReviews, which may rest on fewer policies. */
+  /** The same for image reviews, which may use fewer policies. */
   reviewedPolicySet: string
-  /** The policies that these files give the cluster. */
+  /** The policies that the local files grant to the cluster. */
   names: ClusterPolicies['names']
-  /** Absent where nobody said what the cluster has. */
+  /** Absent without `--applied`. */
   applied?: readonly AppliedWebhook[]
   /** How many reviews the latency is taken from. */
   calls: number
@@ -55,22 +55,22 @@ export interface Patient {
   signal: AbortSignal
 }
 
-/** A check that is fine. */
+/** A passed check. */
 export function ok(check: string, found: string): Diagnosis {
   return { check, status: 'ok', found }
 }
 
-/** A check that will hurt, and how to mend it. */
+/** A problem that will break admission, and its fix. */
 export function fail(check: string, found: string, fix: string): Diagnosis {
   return { check, status: 'fail', found, fix }
 }
 
-/** A check that may hurt. */
+/** A possible problem, and its fix. */
 export function warn(check: string, found: string, fix: string): Diagnosis {
   return { check, status: 'warn', found, fix }
 }
 
-/** A check that had to be left out, and who can tell instead. */
+/** A check that could not run, optionally with advice. */
 export function skip(check: string, found: string, fix?: string): Diagnosis {
   return { check, status: 'skip', found, ...(fix !== undefined && { fix }) }
 }

@@ -77,7 +77,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
     { name: GUIDE_FILE, text: guideText(project) },
     ...(keys ? keyFiles(keys) : []),
   ]
-  // A repository has one already, and what is in it is its owner's.
+  // Never modify a repository's existing .gitignore.
   const ignoresThere = await isThere(path.join(folder, IGNORE_FILE))
   if (!ignoresThere) files.push({ name: IGNORE_FILE, text: IGNORE_TEXT })
   await writeNew(folder, files)
@@ -90,7 +90,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   return 0
 }
 
-/** Throws `CONFIG_INVALID` with every option that the config could not hold. */
+/** Throws `CONFIG_INVALID` listing every option that would make the config invalid. */
 function checkOptions({ cluster, endpoint, region }: InitOptions): void {
   const { kms } = CONFIG_SCHEMA.properties
   const rules = [
@@ -99,7 +99,7 @@ function checkOptions({ cluster, endpoint, region }: InitOptions): void {
     ['--region', region, kms.properties.region],
   ] as const
   const faults = rules.flatMap(([option, value, rule]): Fault[] => {
-    // In the files it stands without quotes.
+    // The value is written into YAML unquoted.
     const isPlain = new RegExp(rule.pattern, 'u').test(value) && !/['"\\#]|:( |$)/.test(value)
     const isRight = isPlain && (rule !== ENDPOINT_URL || isEndpoint(value))
     return isRight ? [] : [{ path: option, message: rule.patternErrorMessage }]

@@ -1,11 +1,11 @@
-/** What a new project is made of. */
+/** The values substituted into the templates of a new project. */
 export interface Project {
   cluster: string
   /** SHA-256 of the first token, hex. */
   tokenHash: string
   endpoint: string
   region: string
-  /** PEM public key of a local pair; a key of KMS signs without. */
+  /** PEM public key of a local pair; absent if images are signed with a KMS key. */
   publicKey?: string
 }
 
@@ -50,7 +50,7 @@ clusters:
 `
 }
 
-/** The first policy: it tells of images without a signature, and lets them in until its action is Deny. */
+/** The starter policy, which audits unsigned images until its action is changed to Deny. */
 export function policyText({ publicKey }: Pick<Project, 'publicKey'>): string {
   const key =
     publicKey === undefined
@@ -103,7 +103,7 @@ ${key}
 `
 }
 
-/** What must never be committed. */
+/** The project's .gitignore. */
 export const IGNORE_TEXT = `# Certificate and token of \`countersign dev\`, bundles, private keys and tokens.
 .countersign/
 dist/
@@ -111,7 +111,7 @@ dist/
 *.token
 `
 
-/** The next steps, for whoever opens the folder. */
+/** The project's README, with the next steps. */
 export function guideText(project: Project): string {
   return `# Image verification
 

@@ -13,7 +13,7 @@ interface LintOptions {
   output: (typeof FORMATS)[number]
 }
 
-/** `countersign lint`: everything that is wrong with policies, exceptions and config, at once. */
+/** `countersign lint`: reports all errors and warnings in policies, exceptions and config. */
 export function lintCommand(cli: Cli): Command {
   return new Command('lint')
     .description(
@@ -46,7 +46,7 @@ async function lint(
       io.out(`${JSON.stringify(toSarif(findings), null, 2)}\n`)
       break
     case 'yaml':
-      // The documents are for programs, so what is wrong with them goes elsewhere.
+      // Standard output carries the documents, so diagnostics go to standard error.
       io.err(lines(io, findings, linted))
       io.out(withStatus(linted.files).map(kubernetesYaml).join('---\n'))
       break
@@ -65,7 +65,7 @@ function summaryOf({ files, policies }: Linted) {
   return { files: files.length, policies }
 }
 
-/** One line for each finding, as compilers and code hosts write them, and one that sums up. */
+/** Formats one compiler-style line per diagnostic, and a summary. */
 function lines(io: Io, findings: readonly Diagnostic[], linted: Linted): string {
   const { red, yellow, green } = io.colors
   const texts = findings.map((finding) => {

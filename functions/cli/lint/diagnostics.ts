@@ -23,23 +23,23 @@ import {
 } from '#shared/policy/types.ts'
 import { upstreamNotes } from './upstream.ts'
 
-/** Something that is wrong, or that somebody should know. */
+/** An error or warning with its source location. */
 export interface Diagnostic extends Omit<PolicyFault, 'code'> {
   severity: 'error' | 'warning'
   code: PolicyFault['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
 }
 
-/** What was looked at and what was found. */
+/** The files that were linted, and their diagnostics. */
 export interface Linted {
   files: readonly TextFile[]
-  /** Policies without a fault; variants for controllers are not counted. */
+  /** Number of valid policies, not counting autogen variants. */
   policies: number
   findings: readonly Diagnostic[]
 }
 
 /**
- * Every fault and every note of the config and of the policy documents in these files and folders; of the config's own folder where
- * none is named. Throws `CONFIG_INVALID` or `POLICY_INVALID` for what cannot be read at all.
+ * Lints the config and the policy documents under `paths`, by default the config's policy folder.
+ * Throws `CONFIG_INVALID` or `POLICY_INVALID` if the input cannot be read at all.
  */
 export async function lintFiles(
   paths: readonly string[],
@@ -70,13 +70,13 @@ export async function lintFiles(
     ...(paths.length > 0 || named === undefined
       ? []
       : await deploymentFindings(named, config?.read, loaded)),
-    // Asked for by the policies that have just been loaded.
+    // Must follow `loadPolicies`: the notes concern the trusted roots that the policies used.
     ...(config?.read?.trust.notes() ?? []).map((note) => placed(note, 'warning', 'CONFIG_NOTE')),
   ]
   return { files, policies: countPolicies(loaded), findings: inOrder(findings) }
 }
 
-/** The texts of the policies. What cannot be read ends everything, unless there are other faults to tell: then it is one of them. */
+/** Reads the policy files. A read error is thrown, or with `hasOtherFaults` made a diagnostic. */
 async function filesOf(
   folders: readonly string[],
   hasOtherFaults: boolean,
@@ -91,7 +91,7 @@ async function filesOf(
   }
 }
 
-/** Policies by key, as their variants for controllers have the same one. */
+/** Counts distinct keys, because autogen variants share their policy's key. */
 function countPolicies({ policies }: LoadedPolicies): number {
   return new Set(policies.map(policyKey)).size
 }
@@ -105,27 +105,27 @@ async function usualOptions(): Promise<LoadOptions> {
   return (await loadTrust([], '', Date.now())).options
 }
 
-/** A config as it was read, or what is wrong with it. */
+/** The parsed config, or its diagnostics. */
 async function lintConfig(
   file: string,
 ): Promise<{ read: ConfigFiles | undefined; findings: Diagnostic[] }> {
   try {
     return { read: await readConfig(file), findings: [] }
   } catch (thrown) {
-    // Without a list of faults it could not be read.
+    // An error without faults means that the file was unreadable.
     if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) throw thrown
     const findings = thrown.faults.map((fault) => placed(fault, 'error', 'CONFIG_INVALID'))
     return { read: undefined, findings }
   }
 }
 
-/** What shows only where config and policies meet. */
+/** Cross-checks the config against the policies. */
 async function deploymentFindings(
   file: string,
   read: ConfigFiles | undefined,
   { policies, faults }: LoadedPolicies,
 ): Promise<Diagnostic[]> {
-  // A policy that is missing because of a fault of its own is told about once.
+  // A policy that failed to load must not be reported again as missing.
   if (read === undefined || faults.length > 0) return []
   const yaml = await readYaml(file)
   const error = (where: string, message: string) =>
@@ -142,7 +142,7 @@ async function deploymentFindings(
   }
 }
 
-/** A fault whose path is a place: `file:line:column`, and whose message begins with the path inside the file. */
+/** Converts a fault whose `path` is `file:line:column` and whose message may start with a field. */
 function placed(
   { path: place, message }: Fault,
   severity: Diagnostic['severity'],
@@ -154,7 +154,7 @@ function placed(
   return { severity, code, ...at, message: inside === '' ? message : rest }
 }
 
-/** By file, then by place; what is said twice of one place is said once. */
+/** Deduplicates diagnostics and sorts them by file and position. */
 function inOrder(findings: readonly Diagnostic[]): Diagnostic[] {
   const texts = new Map(findings.map((finding) => [JSON.stringify(finding), finding]))
   return [...texts.values()].sort(

@@ -1,7 +1,7 @@
 import { packageVersion } from '../common/package.ts'
 import type { Diagnostic } from './diagnostics.ts'
 
-/** The findings as SARIF 2.1.0, which code hosts show beside the lines. */
+/** The diagnostics as SARIF 2.1.0, which code hosts show inline. */
 export function toSarif(findings: readonly Diagnostic[]): object {
   const rules = [...new Set(findings.map(({ code }) => code))].sort()
   return {

@@ -8,8 +8,9 @@ import { Faults, isRecord, own } from '#shared/policy/document/shape.ts'
 const KINDS: readonly unknown[] = ['ImageValidatingPolicy', 'NamespacedImageValidatingPolicy']
 
 /**
- * The image policies of these files as an API server holds them: with the defaults of the schema and with the `status.autogen` that Kyverno
- * writes (image-validating-policy.md 1.6, 5.4). Nothing else of the status is known here: who is configured to call is for the cluster to say.
+ * The image policies in these files as the API server would store them: with the CRD's defaults and
+ * the `status.autogen` that Kyverno writes. The rest of the status, such as whether webhooks are
+ * configured, depends on the cluster and is omitted.
  */
 export function withStatus(files: readonly TextFile[]): object[] {
   return files.flatMap(({ text }) =>
@@ -17,7 +18,8 @@ export function withStatus(files: readonly TextFile[]): object[] {
       objectsOf(document, new Faults()).flatMap(({ value }) => {
         const isPolicy = String(own(value, 'apiVersion')).startsWith(`${POLICY_GROUP}/`)
         if (!isPolicy || !KINDS.includes(own(value, 'kind'))) return []
-        // A document is JSON; its numbers are kept apart by type, which YAML does not need.
+        // The document is JSON. The round trip drops the int/double distinction, which YAML output
+        // does not need.
         const policy = JSON.parse(stringifyJson(value as JsonValue)) as Record<string, unknown>
         return [{ ...policy, ...specOf(policy), status: { autogen: autogenStatus(policy) } }]
       }),

@@ -9,17 +9,17 @@ import {
 import { Faults, formatPath, isRecord, own, type Path } from '#shared/policy/document/shape.ts'
 import type { PolicyFault } from '#shared/policy/types.ts'
 
-/** A field that upstream takes and does not act upon, and what it does here. */
+/** A field that Kyverno accepts but ignores, with a note on what Countersign does with it. */
 interface Field {
   /** `*` stands for every item of a list. */
   path: readonly string[]
-  /** Undefined: nothing to say about this value. */
+  /** The note for this value, if it needs one. */
   says: (value: unknown) => string | undefined
 }
 
 const always = (message: string) => () => message
 
-/** What image policies of Kyverno accept and nobody there enforces (image-validating-policy.md 1.2, 1.3, 5.4). */
+/** Fields of image policies that Kyverno accepts but does not enforce. */
 const OF_POLICIES: readonly Field[] = [
   {
     path: ['metadata', 'annotations', 'pod-policies.kyverno.io/autogen-controllers'],
@@ -45,7 +45,7 @@ const OF_POLICIES: readonly Field[] = [
   },
 ]
 
-/** The same of exceptions from image policies (image-validating-policy.md 1.7). */
+/** Fields of a PolicyException that Kyverno ignores for image policies. */
 const OF_EXCEPTIONS: readonly Field[] = [
   {
     path: ['spec', 'images'],
@@ -73,11 +73,11 @@ const IMAGE_POLICIES: readonly unknown[] = [
   'NamespacedImageValidatingPolicy',
 ]
 
-/** What an author who knows Kyverno should know about these files: fields nobody enforces there, and what they do here. */
+/** Warnings about fields that Kyverno does not enforce, and about its deprecated API version. */
 export function upstreamNotes(files: readonly TextFile[]): PolicyFault[] {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>
-      // What is wrong with a document is for the loader to say.
+      // Faults are discarded here because the loader reports them.
       objectsOf(document, new Faults()).flatMap((object) =>
         notesOf(object).map(({ at, message }): PolicyFault => {
           const place = placeOf(document, { code: 'POLICY_NOTE', path: at, message, at: 'key' })
@@ -110,7 +110,7 @@ function fieldsOf(kind: unknown): readonly Field[] {
   return IMAGE_POLICIES.includes(kind) ? OF_POLICIES : []
 }
 
-/** Every value that a path with wildcards leads to; those that say nothing are left out. */
+/** The non-empty values at a path that may contain wildcards. */
 function valuesAt(
   value: unknown,
   steps: readonly string[],

@@ -60,7 +60,7 @@ const EVENT: Guard = record({
   deployment: text,
 })
 
-/** True for what has every member of an event with its type. */
+/** Checks the presence and type of every member of a PolicyEvent. */
 export function isEvent(value: unknown): value is PolicyEvent {
   return EVENT(value)
 }

@@ -40,7 +40,7 @@ interface ReportOptions {
   failOn?: 'fail' | 'error'
 }
 
-/** `countersign report`: what the functions logged, folded into reports. */
+/** `countersign report`: aggregates the events that the functions logged into reports. */
 export function reportCommand(cli: Cli): Command {
   return new Command('report')
     .description('Fold logged decisions into PolicyReports, OpenReports, SARIF, JUnit or CSV.')
@@ -84,7 +84,7 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
   const { fail, error } = summaryOf(results)
   if (options.failOn === undefined) return 0
   if (error > 0 || (options.failOn === 'fail' && fail > 0)) return 1
-  // What was not found or not read may be what it is to exit on.
+  // Missing or unreadable events could hide a failure, so `--fail-on` must not pass.
   return read.events === 0 || read.unreadable > 0 ? 2 : 0
 }
 
@@ -144,7 +144,7 @@ async function write(io: Io, { outputFile }: ReportOptions, parts: Iterable<stri
   }
 }
 
-/** What a reader would miss otherwise, a line each. */
+/** Warnings about gaps in the report and about mixed clusters, one per line. */
 function notes(
   omitted: Omissions,
   read: { events: number; unreadable: number },

@@ -63,7 +63,10 @@ function line(cells: readonly string[]): string {
   return `${cells.map(cell).join(',')}\r\n`
 }
 
-/** What a spreadsheet would run as a formula gets an apostrophe before it: messages and names come from whoever makes a Pod. */
+/**
+ * Escapes a cell. A value that a spreadsheet would run as a formula gets a leading apostrophe,
+ * because Pod authors control names and messages.
+ */
 function cell(text: string): string {
   const plain = /^[\s\0]*[=+\-@|%\t\r\n＝＋－＠]/u.test(text) ? `'${text}` : text
   return /[",\r\n]/.test(plain) ? `"${plain.replaceAll('"', '""')}"` : plain

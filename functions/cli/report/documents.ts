@@ -24,10 +24,10 @@ const APIS: Readonly<
 
 /** `source` of results, as Kyverno writes it for image policies. */
 const SOURCE = 'KyvernoImageValidatingPolicy'
-/** Where a label may stand. */
+/** A valid Kubernetes label value. */
 const LABEL_VALUE = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/
 
-/** YAML documents, one report for every resource as Kyverno writes them, with names that follow from cluster and resource. */
+/** One YAML report per resource, as in Kyverno, with a name derived from cluster and resource. */
 export function* reportDocuments(api: ReportApi, results: readonly Result[]): Generator<string> {
   for (const group of byResource(results)) {
     const text = kubernetesYaml(wellFormed(reportOf(api, group)))
@@ -35,7 +35,7 @@ export function* reportDocuments(api: ReportApi, results: readonly Result[]): Ge
   }
 }
 
-/** The same with U+FFFD for halves of surrogate pairs, for which YAML has no spelling that others read. */
+/** Replaces lone surrogates, which have no portable YAML encoding, with U+FFFD. */
 function wellFormed(value: unknown): unknown {
   if (typeof value === 'string') return value.replaceAll(/\p{Cs}/gu, '\uFFFD')
   if (Array.isArray(value)) return value.map(wellFormed)
@@ -46,7 +46,7 @@ function wellFormed(value: unknown): unknown {
   )
 }
 
-/** Results of one resource, whichever of its subresources they are about. Their order is that of `Fold.results`. */
+/** Groups results by resource, subresources included, in the order of `Fold.results`. */
 function byResource(results: readonly Result[]): Result[][] {
   const groups = new Map<string, Result[]>()
   for (const result of results) {
@@ -89,7 +89,7 @@ function reportOf(api: ReportApi, results: readonly Result[]): Record<string, un
   }
 }
 
-/** A Namespace comes with its own name as the namespace of the request, and is cluster-wide all the same. */
+/** A Namespace is cluster-scoped, although requests carry its name as their namespace. */
 function namespaceOf({ group, kind, namespace }: EventResource): string | undefined {
   return group === '' && kind === 'Namespace' ? undefined : namespace
 }
@@ -105,7 +105,10 @@ function scopeOf(result: Result, namespace: string | undefined) {
   }
 }
 
-/** The report goes with its resource. One that was refused may not exist, and its report would be collected at once. */
+/**
+ * Owner references, so that the report is garbage-collected with its resource. Omitted after a
+ * denial: the resource may not exist, and the report would be collected at once.
+ */
 function ownersOf(results: readonly Result[], scope: ReturnType<typeof scopeOf>) {
   const { apiVersion, kind, name, uid } = scope
   const isThere = results.every(({ verdict }) => verdict === 'allow')
@@ -129,12 +132,12 @@ function resultOf(result: Result): Record<string, unknown> {
   }
 }
 
-/** What a result says; a pass says `success`, as in Kyverno. */
+/** A result's message; a pass defaults to `success`, as in Kyverno. */
 export function messageOf({ message, status }: Pick<Result, 'message' | 'status'>): string {
   return message ?? (status === 'pass' ? 'success' : '')
 }
 
-/** The policy's audit annotations, what Kyverno adds, and what only we know, under names of our own. */
+/** The policy's audit annotations, Kyverno's properties, and ours under `countersign.dev/`. */
 function propertiesOf(result: Result): Record<string, string> {
   const { properties, exceptions = [], images, verdict, autogen, resource, operation } = result
   const own: Record<string, string | undefined> = {

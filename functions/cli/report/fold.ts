@@ -2,9 +2,9 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_REPORT_RESULTS } from '#shared/limits.ts'
 import type { EventStatus, PolicyEvent } from '#shared/report/event.ts'
 
-/** Which events a report is about. */
+/** Filters on the events of a report. */
 export interface FoldOptions {
-  /** Epoch milliseconds: nothing before it. */
+  /** Earliest event time, epoch milliseconds. */
   since?: number
   /** Names; all when absent. */
   clusters?: readonly string[]
@@ -15,36 +15,40 @@ export interface FoldOptions {
   maxResults?: number
 }
 
-/** The last word of one policy about one resource. */
+/** The latest decision of one policy on one resource. */
 export type Result = PolicyEvent & { policy: string; rule: string }
 
-/** Events that were read and are no results, by why. */
+/** Counts of events that produced no result, by reason. */
 export interface Omissions {
   dryRun: number
   mutate: number
   delete: number
   denied: number
-  /** Denials that no policy came to a result for. */
+  /** Requests denied before any policy produced a result. */
   withoutPolicy: number
 }
 
 /**
- * Folds decisions into what holds now: of each policy, resource and cluster the last decision counts, whatever images it was about, so that
- * an image that is no longer there is in no report. As in Kyverno's, dry runs, the mutate phase and deletions are no results
- * (image-validating-policy.md 3.13); a deletion that was admitted ends those of the resource.
+ * Reduces events to the current state. The latest decision per policy, resource and cluster wins,
+ * whatever its images, so a replaced image drops out of the report. As in Kyverno's reports, dry
+ * runs, the mutate phase and deletions produce no results; an admitted deletion clears the
+ * resource's results.
  */
 export class Fold {
   readonly omitted: Omissions = { dryRun: 0, mutate: 0, delete: 0, denied: 0, withoutPolicy: 0 }
   readonly #options: FoldOptions
   readonly #results = new Map<string, { result: Result; time: number; keys: readonly string[] }>()
-  /** When what has this key ended, epoch milliseconds. */
+  /** Tombstones: results under a key are obsolete up to this time, epoch milliseconds. */
   readonly #ended = new Map<string, number>()
 
   constructor(options: FoldOptions = {}) {
     this.#options = options
   }
 
-  /** Takes one more event, in any order. Throws `REQUEST_TOO_LARGE` past the bound: a report with gaps would mislead. */
+  /**
+   * Adds an event; order does not matter. Throws `REQUEST_TOO_LARGE` past `maxResults`, because a
+   * truncated report would mislead.
+   */
   add(event: PolicyEvent): void {
     const time = Date.parse(event.time)
     if (!this.#isWanted(event, time)) return
@@ -57,14 +61,14 @@ export class Fold {
     const { verdict, resource, policy = '', rule = policy } = event
     const result = { ...event, policy, rule }
     if (verdict === 'allow' && resource.generateName && resource.name) {
-      // The same template gets in now.
+      // This admission supersedes earlier denials under the same `generateName`.
       this.#end(keyOf(result, `${resource.generateName}*`), time)
     }
     if (verdict === 'deny' && this.#options.admittedOnly) this.omitted.denied++
     else this.#keep(result, time)
   }
 
-  /** The results that hold, by cluster, namespace, kind, name and policy. */
+  /** The current results, sorted by cluster, namespace, kind, name and policy. */
   results(): Result[] {
     const left = [...this.#results.values()].filter(
       ({ time, keys }) => !keys.some((key) => (this.#ended.get(key) ?? -Infinity) >= time),
@@ -109,12 +113,12 @@ export function summaryOf(results: readonly Pick<Result, 'status'>[]): Record<Ev
   return summary
 }
 
-/** Images that stand for the name of a review. */
+/** Maximum number of images in the name of an image review. */
 const MAX_PLACE_IMAGES = 5
 
 /**
- * The name of a resource in reports. Controllers try again under a new name each time they are refused: these are one
- * resource, `<generateName>*`. An image review has no name and is told by its images.
+ * The name of a resource in reports. Controllers retry denied objects under new names, so these are
+ * merged as `<generateName>*`. An image review has no name and is identified by its images.
  */
 export function placeOf(event: PolicyEvent): string {
   const { phase, verdict, resource } = event

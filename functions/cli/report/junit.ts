@@ -2,7 +2,10 @@ import { messageOf } from './documents.ts'
 import { type Result, summaryOf } from './fold.ts'
 import { resourceText } from './text.ts'
 
-/** JUnit XML: a suite for every policy and cluster, a case for every resource. What only warns is a failure too, and says so. */
+/**
+ * JUnit XML: a suite per policy and cluster, a case per resource. Warnings are failures too,
+ * distinguished by their `type`.
+ */
 export function* junitLines(results: readonly Result[]): Generator<string> {
   const { fail, warn, error, skip } = summaryOf(results)
   yield '<?xml version="1.0" encoding="UTF-8"?>\n'
@@ -62,7 +65,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\r': '&#13;',
 }
 
-/** Text for an element or an attribute. What XML 1.0 has no place for, not even escaped, becomes U+FFFD. */
+/** Escapes element or attribute text. Characters that XML 1.0 forbids become U+FFFD. */
 function xml(text: string): string {
   return text
     .replaceAll(/[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu, '\uFFFD')

@@ -1,13 +1,13 @@
 import type { PolicyEvent } from '#shared/report/event.ts'
 import { isEvent } from './check.ts'
 
-/** What a line of a log holds: events, or a fault where something says that it is one and is not. */
+/** The events in a log line, and the number of records that claim to be one but are malformed. */
 export interface LineEvents {
   events: PolicyEvent[]
   unreadable: number
 }
 
-/** Members of other people's records in which a line of ours may stand as text, or an event as an object. */
+/** Members in which log services and event envelopes nest a log line or an event. */
 const WRAPPERS = [
   'message',
   '@message',
@@ -19,12 +19,13 @@ const WRAPPERS = [
   'events',
   'logs',
 ]
-/** Records in records: a log service around CloudEvents around an event. */
+/** Maximum nesting depth: enough for a log record around a CloudEvent around an event. */
 const MAX_WRAPPED = 4
 
 /**
- * The events in one line of a log: a line that the functions wrote, with or without a timestamp before it, an event as a sink got it, a list
- * of these, or any of it inside the record of a log service. Everything else is none of ours.
+ * Extracts the events from a log line: a function's own line with an optional timestamp prefix, an
+ * event as delivered to a sink, an array of these, or any of them inside a log service's record.
+ * Anything else is ignored.
  */
 export function eventsIn(line: string): LineEvents {
   const found: LineEvents = { events: [], unreadable: 0 }
@@ -54,14 +55,16 @@ function collect(value: unknown, depth: number, found: LineEvents): void {
   }
 }
 
-/** The JSON of a text, from its first bracket on, or undefined. */
+/**
+ * Parses the string as JSON, skipping any prefix before the first bracket; undefined on failure.
+ */
 function parsed(text: string): unknown {
   for (const start of new Set([0, text.indexOf('{'), text.indexOf('[')])) {
     if (start < 0) continue
     try {
       return JSON.parse(text.slice(start))
     } catch {
-      // A line of somebody else, or a timestamp in brackets.
+      // An unrelated line, or a timestamp in brackets.
     }
   }
   return undefined

@@ -30,7 +30,7 @@ function resultOf(result: Result, ruleIndex: number): Record<string, unknown> {
     message: { text: `${name}: ${text}` },
     locations: [
       {
-        // No file, but some readers take no result without one.
+        // There is no source file, but some SARIF consumers require a physical location.
         physicalLocation: { artifactLocation: { uri: uriOf(result) }, region: { startLine: 1 } },
         logicalLocations: [{ fullyQualifiedName: name, kind: 'resource' }],
       },

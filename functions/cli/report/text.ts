@@ -4,14 +4,14 @@ import { placeOf, type Result, summaryOf } from './fold.ts'
 /** Statuses that `--format text` lists; passes and skips are only counted. */
 const LISTED: readonly Result['status'][] = ['fail', 'error', 'warn']
 
-/** `prod/shop/Deployment/web`, the subresource behind it. */
+/** Formats a resource as `prod/shop/Deployment/web`, followed by any subresource. */
 export function resourceText(result: Result): string {
   const { namespace, kind, subresource } = result.resource
   const parts = [result.cluster, namespace, kind, placeOf(result), subresource]
   return parts.filter(Boolean).join('/')
 }
 
-/** For people: what is not well, one paragraph each, and how many there are of everything. */
+/** Text output: a paragraph per failure, error or warning, then the totals. */
 export function* textLines(io: Io, results: readonly Result[]): Generator<string> {
   const { bold, dim, red, yellow } = io.colors
   for (const result of results) {
@@ -30,7 +30,7 @@ export function* textLines(io: Io, results: readonly Result[]): Generator<string
   yield `${results.length} results: ${counts.join(', ')}\n`
 }
 
-/** Without what would move the cursor or change colours: messages hold what whoever makes a Pod wrote. */
+/** Blanks out control and format characters, because Pod authors control parts of messages. */
 function plain(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]+/gu, ' ')
 }

@@ -8,10 +8,10 @@ import { AdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { metadataOf, pluralOf, textAt } from './requests.ts'
 
-/** A cluster that holds these objects and nothing else: what a test says there is. */
+/** An in-memory ClusterClient over the objects that a test declares. */
 export function clusterOf(existing: readonly JsonObject[]): ClusterClient {
   const session: ClusterSession = {
-    // Something is created in it, so it is there, if only by its name.
+    // A resource is being created in the namespace, so it exists even if undeclared.
     namespace: async (name) => found(existing, NAMESPACES, name) ?? bareNamespace(name),
     get: async (place, name) => found(existing, place, name) ?? null,
     async list(place, labels) {

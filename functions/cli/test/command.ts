@@ -29,7 +29,7 @@ interface TestOptions {
   output: (typeof FORMATS)[number]
 }
 
-/** `countersign test`: policies against resources whose results are known. */
+/** `countersign test`: runs Kyverno CLI tests against image policies. */
 export function testCommand(cli: Cli): Command {
   return new Command('test')
     .description('Run Kyverno policy tests (kyverno-test.yaml) of image policies.')

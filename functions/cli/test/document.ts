@@ -24,17 +24,17 @@ import {
   words,
 } from '#shared/policy/document/shape.ts'
 
-/** The name of test files, unless another one is asked for. */
+/** The default name of test files. */
 export const TEST_FILE = 'kyverno-test.yaml'
 const SIDE_FILE = 'countersign-test.yaml'
 
-/** What a result of a test can expect of a policy. */
+/** The statuses that a test can expect. */
 const EXPECTATIONS = ['pass', 'fail', 'skip', 'error', 'warn'] as const
 export type ExpectedStatus = (typeof EXPECTATIONS)[number]
 
 const names = listOf(words)
 
-/** Results of other kinds of policies, which say so. */
+/** Flags that mark an expected result as belonging to another kind of policy. */
 export const OTHER_FLAGS = [
   'isValidatingAdmissionPolicy',
   'isMutatingAdmissionPolicy',
@@ -67,11 +67,11 @@ const resultFields = {
   resources: optional(names),
   resourceSpecs: optional(listOf(resourceSpec)),
   result: optional(oneOf(...EXPECTATIONS)),
-  // Older spellings of the same.
+  // Legacy forms of the fields above.
   status: optional(oneOf(...EXPECTATIONS)),
   resource: optional(text),
   namespace: optional(text),
-  // Of policies that change or make objects.
+  // Used by mutating and generating policies.
   patchedResource: optional(anything),
   patchedResources: optional(anything),
   generatedResource: optional(anything),
@@ -84,12 +84,12 @@ const result = object(resultFields, (fields, at, faults) => {
   }
 })
 
-/** One expectation of a test: of these resources, this policy gives this result. */
+/** An entry of `results`: the status that a policy should give these resources. */
 export type ExpectedResult = ObjectOf<typeof resultFields>
 
 const namespaceLabels = object({ name: required(words), labels: required(mapOf(text)) })
 
-/** What is set about the cluster and its variables (`Values` of the same API group). */
+/** The Kyverno CLI's `Values`: namespaces and variables for a test. */
 export const valuesShape = object({
   globalValues: optional(anything),
   policies: optional(anything),
@@ -129,17 +129,20 @@ const sideFields = {
 }
 const sideShape = object(sideFields)
 
-/** A test file that can be run. */
+/** A validated test file, merged with its countersign-test.yaml. */
 export interface TestDocument extends ObjectOf<typeof testFields> {
   file: string
   title: string
-  /** The folder with images in place of registries, as the side file names it. */
+  /** The folder of OCI layouts that replaces registries, from countersign-test.yaml. */
   registry?: string
-  /** The time of the test, epoch milliseconds; the machine's unless the side file names one. */
+  /** The test's fixed clock, epoch milliseconds; the real clock if absent. */
   at?: number
 }
 
-/** The test files in these folders and below them, and those that are named themselves. Throws `CONFIG_INVALID` where there are none. */
+/**
+ * Finds test files recursively; a path to a file is used as is. Throws `CONFIG_INVALID` if there
+ * are none.
+ */
 export async function findTests(where: readonly string[], name: string): Promise<string[]> {
   const found = (await Promise.all(where.map((each) => testsIn(each, name)))).flat()
   if (found.length > 0) return [...new Set(found)].sort()
@@ -158,7 +161,10 @@ async function testsIn(where: string, name: string): Promise<string[]> {
     .map((entry) => path.join(where, entry))
 }
 
-/** A test file, with what stands beside it. Throws `CONFIG_INVALID` with `file:line:column` of every fault. */
+/**
+ * Reads a test file and the optional countersign-test.yaml next to it. Throws `CONFIG_INVALID` with
+ * `file:line:column` of every fault.
+ */
 export async function readTest(file: string): Promise<TestDocument> {
   const fields = await readShaped(file, testShape)
   const side = path.join(path.dirname(file), SIDE_FILE)
@@ -184,7 +190,7 @@ function timeOf(written: string, file: string): number {
   throw new AdmissionError('CONFIG_INVALID', `${file}: 1 fault`, { faults })
 }
 
-/** The one document of a file, read by a shape. */
+/** Reads a single-document file and validates it against a shape. */
 export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
   const { text: content } = await readText(file, 'CONFIG_INVALID')
   const { documents, faults: syntax } = readDocuments(content)

@@ -7,14 +7,14 @@ import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
-/** All checks of one object, milliseconds. */
+/** Deadline for evaluating one object, milliseconds. */
 const TIMEOUT_MS = 30_000
 const CLUSTER = 'test'
 
-/** What each policy that applies found about one object. */
+/** The result of each policy that applies to an object. */
 export type Verdicts = readonly AppliedPolicy[]
 
-/** Evaluates requests as the webhooks of both routes would. */
+/** Evaluates requests with the real engine, as the `ivpol` and `nivpol` webhooks would. */
 export class TestEngine {
   readonly #engine: Engine
   readonly #scopes: readonly EngineCall['scope'][]
@@ -38,7 +38,7 @@ export class TestEngine {
     this.#signal = signal
   }
 
-  /** What the validate phase finds; with `pin` after the mutate phase, as in a cluster. */
+  /** Runs the validate phase; with `pin`, runs mutate first, as a cluster does. */
   async evaluate(request: AdmissionRequest, { pin }: { pin: boolean }): Promise<Verdicts> {
     const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(TIMEOUT_MS)])
     const calls = this.#scopes.map(
@@ -62,7 +62,7 @@ export class TestEngine {
   }
 }
 
-/** Without findings the request itself could not be dealt with, which is no verdict of any policy. */
+/** The per-policy results. Throws `INTERNAL` if the request itself failed, so there are none. */
 function appliedIn({ applied, status }: EngineDecision): Verdicts {
   if (applied !== undefined) return applied()
   throw new AdmissionError('INTERNAL', status?.message ?? 'the policies gave no answer')

@@ -16,14 +16,14 @@ import {
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 import { readShaped, type TestDocument, valuesShape } from './document.ts'
 
-/** What a test is about, read from the files it names. */
+/** The contents of the files that a test refers to. */
 export interface Inputs {
   policies: readonly { name: string; text: string }[]
   /** Objects to be created, lists expanded. */
   resources: readonly JsonObject[]
-  /** The payload of policies about JSON, and the name it goes by. */
+  /** The payload for JSON-mode policies, and its file name. */
   payload?: { name: string; value: JsonObject }
-  /** What is in the cluster already. */
+  /** Objects that already exist in the cluster. */
   existing: readonly JsonObject[]
   userInfo?: UserInfo
 }
@@ -60,7 +60,7 @@ function unsupported(message: string): Shape<never> {
   return (_, at, faults) => faults.add(at, message, 'POLICY_UNSUPPORTED')
 }
 
-/** Everything a test names. Throws with the file and the place of what is wrong. */
+/** Reads all files that a test refers to. Errors carry the file and position. */
 export async function readInputs(test: TestDocument): Promise<Inputs> {
   const folder = path.dirname(test.file)
   const at = (name: string) => path.join(folder, name)
@@ -124,7 +124,7 @@ function documentsOf(file: string, content: string): JsonValue[] {
   }
 }
 
-/** Namespaces that a test sets labels of, and those it spells out. */
+/** Namespace objects from `namespaces` and from the labels in `namespaceSelector`. */
 function namespacesOf({
   namespaceSelector = [],
   namespaces = [],

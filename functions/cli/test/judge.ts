@@ -3,28 +3,28 @@ import { type ExpectedResult, type ExpectedStatus, OTHER_FLAGS } from './documen
 import type { Verdicts } from './engine.ts'
 import { metadataOf, pluralOf, textAt } from './requests.ts'
 
-/** One policy and one resource of a test: what was expected and what came out. */
+/** The expected and the actual result of one policy on one resource. */
 export interface Row {
   policy: string
   /** `kind/name`, or `kind/namespace/name`. */
   resource: string
   expected: ExpectedStatus
-  /** `excluded`: the policy is not about the resource. */
+  /** `excluded`: the policy does not match the resource. */
   got: ExpectedStatus | 'excluded' | 'missing'
   ok: boolean
-  /** What the policy said, or why there is nothing to compare. */
+  /** The policy's message, or why there is nothing to compare. */
   message: string
 }
 
-/** A resource as it was judged. */
+/** A resource with the results of the policies on it. */
 export interface Judged {
   object: JsonObject
-  /** Of a payload, its file. */
+  /** The file name, for a JSON payload. */
   name?: string
   verdicts: Verdicts
 }
 
-/** What the rows of a test are made from. */
+/** A test's policies and actual results, against which its expectations are compared. */
 export interface Trial {
   /** Keys of the policies that were tested: `name`, `namespace/name`. */
   keys: readonly string[]
@@ -33,18 +33,18 @@ export interface Trial {
   /** Keys of policies whose failures are only warnings (`policies.kyverno.io/scored: "false"`). */
   unscored: ReadonlySet<string>
   judged: readonly Judged[]
-  /** A resource that no policy is about satisfies neither pass nor skip. */
+  /** A resource that the policy does not match satisfies neither `pass` nor `skip`. */
   strict: boolean
 }
 
-/** True for a result that is about a policy of another kind. */
+/** True if the expected result refers to a policy that is not an image policy. */
 export function isOfAnother(result: ExpectedResult, { keys, others }: Trial): boolean {
   if (OTHER_FLAGS.some((flag) => result[flag] === true)) return true
   if (result.isImageValidatingPolicy === true) return false
   return keysNamed(result, keys).length === 0 && others.has(result.policy)
 }
 
-/** The rows of one result: at least one, so that a name nobody has cannot go unseen. */
+/** Compares one expected result. Returns at least one row, so that an unknown name fails. */
 export function rowsOf(result: ExpectedResult, trial: Trial): Row[] {
   const expected = result.result ?? result.status ?? 'pass'
   const nothing = (message: string, resource = '-'): Row => ({
@@ -105,7 +105,7 @@ interface Selector {
   matches: (judged: Judged) => boolean
 }
 
-/** Which resources a result is about: those it lists, or all of its kind. */
+/** Selects an expected result's resources: those it lists, or else all of its kind. */
 function selectorsOf(result: ExpectedResult): Selector[] {
   const { kind, resources = [], resourceSpecs = [], resource } = result
   const isKind = ({ object, name }: Judged) =>

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
-/** The address of Docker Hub's API and the name that references have. */
+/** Docker Hub's API host, and its name in image references. */
 const HUB_API = 'registry-1.docker.io'
 const HUB = 'docker.io'
 
@@ -13,7 +13,7 @@ export const REF_NAME = 'org.opencontainers.image.ref.name'
 const INDEX = 'application/vnd.oci.image.index.v1+json'
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers)\/([^/]+)$/
 
-/** What `cosign save` calls what belongs to the image of a layout, and the ends of the tags it has in a registry. */
+/** Maps the `kind` annotations that `cosign save` writes to cosign's tag suffixes. */
 const COSIGN_KINDS: Readonly<Record<string, string>> = {
   'dev.cosignproject.cosign/sigs': '.sig',
   'dev.cosignproject.cosign/atts': '.att',
@@ -28,8 +28,8 @@ export interface LayoutEntry {
 }
 
 /**
- * A fetch that answers for the repositories in a folder, each an OCI image layout at `<folder>/<registry>/<repository>`, and passes everything
- * else on. A layout is all there is of its repository: what is not in it does not exist.
+ * A fetch that serves repositories from OCI image layouts at `<folder>/<registry>/<repository>` and
+ * delegates other requests. A layout is authoritative for its repository: missing content is a 404.
  */
 export function layoutFetch(folder: string, otherwise: FetchPort): FetchPort {
   const layouts = new Map<string, Promise<Layout>>()
@@ -51,14 +51,14 @@ export function layoutFetch(folder: string, otherwise: FetchPort): FetchPort {
   }
 }
 
-/** Where the layout of a repository is. Throws `CONFIG_INVALID` for a name that leads out of the folder. */
+/** The path of a repository's layout. Throws `CONFIG_INVALID` if it would escape the folder. */
 export function layoutRoot(folder: string, host: string, repository: string): string {
   const root = path.resolve(folder, host === HUB_API ? HUB : host.replace(':', '_'), repository)
   if (root.startsWith(path.resolve(folder) + path.sep)) return root
   throw new AdmissionError('CONFIG_INVALID', `${repository} is no name of a repository`)
 }
 
-/** One layout: its tags, and what is in it by digest. */
+/** Serves registry requests from one OCI image layout. */
 class Layout {
   readonly #root: string
   readonly #tags: ReadonlyMap<string, LayoutEntry>
@@ -142,7 +142,10 @@ async function readLayout(root: string): Promise<Layout> {
   )
 }
 
-/** The tags of an entry: its name, or the part of it behind the colon; of what cosign saved, those that the image's digest gives. */
+/**
+ * The tags of an index entry: its ref name after any colon, or for signatures and attestations from
+ * `cosign save` the tags derived from the image digests.
+ */
 function tagsOf({ annotations = {} }: LayoutEntry, all: readonly LayoutEntry[]): string[] {
   const name = annotations[REF_NAME]
   const end = COSIGN_KINDS[annotations.kind ?? '']
@@ -162,7 +165,7 @@ interface Parsed {
 
 function parsed(bytes: Uint8Array | undefined): Parsed | undefined {
   try {
-    // Files of whoever writes the test; what is not as expected is not found.
+    // Not validated: these are the test author's files, and a wrong shape reads as not found.
     return bytes === undefined
       ? undefined
       : (JSON.parse(Buffer.from(bytes).toString('utf8')) as Parsed)

@@ -17,23 +17,25 @@ import { readDockerLogins } from '../common/docker-config.ts'
 export interface Reach {
   fetch: FetchPort
   env: Readonly<Record<string, string | undefined>>
-  /** Logins and addresses are those of the config, if there is one. */
+  /** If present, supplies registry credentials and service addresses. */
   config?: Config | undefined
   plainHttp: readonly string[]
-  /** Nothing outside is asked, and no login is needed. */
+  /** Make no network requests and load no credentials. */
   offline: boolean
   now: () => number
 }
 
-/** What answers policies, and what the user should know about it. */
+/** The clients that policies are evaluated with, and warnings for the user. */
 export interface Reached {
   live: Live
-  /** Undefined where nobody may be asked. */
+  /** Absent if policies may not make HTTP calls. */
   http?: HttpClient
   notes: readonly string[]
 }
 
-/** Registry client and verifier, and whom policies may ask. Throws `CONFIG_INVALID` for logins that are wrong. */
+/**
+ * Creates registry client, verifier and HTTP client. Throws `CONFIG_INVALID` for invalid logins.
+ */
 export async function liveFor(reach: Reach): Promise<Reached> {
   const { fetch, env, config, offline, now, plainHttp } = reach
   const platform: Platform = {
@@ -63,7 +65,7 @@ export async function liveFor(reach: Reach): Promise<Reached> {
       fetch,
       now,
       credentials,
-      // The logins of this machine stand for those that a policy names.
+      // The user's Docker logins replace the credentials that a policy names.
       credentialsFor: () => credentials,
       plainHttpHosts: [...(config?.registries.plainHttp ?? []), ...plainHttp],
       allowedHosts: config?.registries.allow ?? [],
@@ -82,7 +84,7 @@ export async function liveFor(reach: Reach): Promise<Reached> {
   return { live, notes: logins.notes }
 }
 
-/** What the environment says of key services, as `countersign verify` reads it. */
+/** The AWS region and Vault address from the environment, as `countersign verify` reads them. */
 export function vaultOf(env: EnvVars): { region?: string; vault?: { address: string } } {
   const region = env.AWS_REGION ?? env.AWS_DEFAULT_REGION
   const address = env.VAULT_ADDR
@@ -94,7 +96,7 @@ export function vaultOf(env: EnvVars): { region?: string; vault?: { address: str
 
 const ANONYMOUS = { credentials: async () => undefined, notes: [] }
 
-/** A fetch that reaches nobody. */
+/** The fetch of `--offline`, which always fails. */
 export const NO_FETCH: FetchPort = async (url) => {
   throw new AdmissionError('REGISTRY_UNREACHABLE', `offline: ${new URL(url).host} is not asked`)
 }

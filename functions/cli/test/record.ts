@@ -8,19 +8,19 @@ const ROUTE = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/
 const DIGEST = /^sha256:[0-9a-f]{64}$/
 const INDEX = 'application/vnd.oci.image.index.v1+json'
 
-/** Where a body belongs. */
+/** Where a response body is to be stored. */
 interface Wanted {
   root: string
-  /** Of a manifest, how it was asked for. */
+  /** For a manifest, the tag or digest that was requested. */
   reference?: string
 }
 
 /**
- * The same fetch, and every manifest and blob that a registry gives is kept in an OCI layout of its repository at
- * `<folder>/<registry>/<repository>`. Requests, tokens and headers are not.
+ * Wraps a fetch to record every manifest and blob in an OCI layout at
+ * `<folder>/<registry>/<repository>`. Requests, tokens and headers are not recorded.
  */
 export function recordingFetch(folder: string, fetch: FetchPort): FetchPort {
-  /** Blobs that a registry keeps elsewhere, by digest: whoever answers with these bytes is meant. */
+  /** Redirected downloads by digest; the later response is recognised by hashing its body. */
   const elsewhere = new Map<string, Wanted>()
   let writing = Promise.resolve()
   return async (address, init) => {
@@ -36,7 +36,7 @@ export function recordingFetch(folder: string, fetch: FetchPort): FetchPort {
     const wanted = asked ?? elsewhere.get(digest)
     if (wanted !== undefined) {
       const type = response.headers.get('content-type') ?? ''
-      // One after the other: the index of a layout is read and rewritten.
+      // Serialise writes, because each one reads and rewrites the layout's index.
       writing = writing.then(() => keep(wanted, { digest, bytes, type }))
       await writing
     }

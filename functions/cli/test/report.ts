@@ -3,11 +3,11 @@ import { faultList } from '../common/output.ts'
 import type { Row } from './judge.ts'
 import type { Ran } from './run.ts'
 
-/** What all tests gave together. */
+/** Counts across all tests. */
 export interface Totals {
   passed: number
   failed: number
-  /** Rows that passed because the policy is not about the resource. */
+  /** Rows that passed only because the policy does not match the resource. */
   excluded: number
   /** Tests that could not be run. */
   errors: number
@@ -27,7 +27,7 @@ export function totalsOf(tests: readonly Ran[]): Totals {
   }
 }
 
-/** The tests for people: a line each row, and why where it is not as expected. */
+/** Text output: a line per row, with the reason for each mismatch. */
 export function testText(io: Io, tests: readonly Ran[]): string {
   const { bold, dim, red } = io.colors
   const parts = tests.map(({ title, file, rows, others, error, faults = [] }) => {

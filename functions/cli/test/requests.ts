@@ -2,13 +2,13 @@ import { toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
 import type { AdmissionRequest, UserInfo } from '#shared/admission/types.ts'
 import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 
-/** What tests are created by unless they say otherwise. */
+/** The requesting user of tests without `userinfo`. */
 const ADMIN: UserInfo = {
   username: 'kubernetes-admin',
   groups: ['system:masters', 'system:authenticated'],
 }
 
-/** Kinds that are in no namespace; every other object without one is created in `default`. */
+/** Cluster-scoped kinds; any other object without a namespace is created in `default`. */
 const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   'APIService',
   'CertificateSigningRequest',
@@ -28,10 +28,10 @@ const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   'ValidatingWebhookConfiguration',
 ])
 
-/** Plurals that no rule gives. */
+/** Irregular plurals. */
 const PLURALS: Readonly<Record<string, string>> = { Endpoints: 'endpoints' }
 
-/** The request that creating an object is, as an API server sends it to webhooks. */
+/** The AdmissionRequest that the API server would send for creating this object. */
 export function creationOf(object: JsonObject, userInfo: UserInfo = ADMIN): AdmissionRequest {
   const inNamespace = { ...object, metadata: { ...metadataOf(object), ...namespaceOf(object) } }
   const request = toAdmissionRequest(
@@ -42,7 +42,7 @@ export function creationOf(object: JsonObject, userInfo: UserInfo = ADMIN): Admi
   return { ...request, resource, requestResource: resource }
 }
 
-/** The request that policies about JSON are asked with: there is no cluster, only the payload. */
+/** Wraps a payload in an AdmissionRequest for JSON-mode policies, which involve no cluster. */
 export function payloadOf(payload: JsonObject): AdmissionRequest {
   return toAdmissionRequest({ operation: 'CREATE', object: payload }, payload)
 }
@@ -53,7 +53,7 @@ export function metadataOf(object: JsonObject): JsonObject {
   return isJsonObject(metadata) ? metadata : {}
 }
 
-/** A member that is text, or undefined. */
+/** The member's value if it is a non-empty string. */
 export function textAt(object: JsonObject, key: string): string | undefined {
   const value = getOwn(object, key)
   return typeof value === 'string' && value !== '' ? value : undefined

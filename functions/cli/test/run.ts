@@ -14,12 +14,12 @@ import { type Inputs, readInputs } from './inputs.ts'
 import { isOfAnother, type Judged, type Row, rowsOf } from './judge.ts'
 import { creationOf, payloadOf } from './requests.ts'
 
-/** One test file that was run. */
+/** The outcome of one test file. */
 export interface Ran {
   file: string
   title: string
   rows: readonly Row[]
-  /** Results that are about other kinds of policies. */
+  /** Number of expected results ignored because they refer to other kinds of policies. */
   others: number
   /** Why it could not be run at all. */
   error?: string
@@ -27,9 +27,9 @@ export interface Ran {
 }
 
 export interface RunOptions {
-  /** What the config says of keys, logins and trusted roots in policies. */
+  /** Policy loader options from the config: keys, logins and trusted roots. */
   load: LoadOptions
-  /** What the engine of a test is made with. */
+  /** Creates the engine options for a test. */
   engine: (
     test: TestDocument,
     inputs: Inputs,
@@ -40,7 +40,7 @@ export interface RunOptions {
   signal: AbortSignal
 }
 
-/** One test file, run. What is wrong with it or with what it names is in its `error`. */
+/** Runs one test file. Errors in it or its inputs are returned in `error`, not thrown. */
 export async function runTest(file: string, options: RunOptions): Promise<Ran> {
   let title = file
   try {
@@ -88,13 +88,13 @@ async function rowsOfTest(
   return { rows, others, error }
 }
 
-/** Loads what is an image policy; a fault in any of them fails the test. */
+/** Loads the test's image policies; a fault in any of them fails the test. */
 async function policiesOf(inputs: Inputs, load: LoadOptions): Promise<readonly CompiledPolicy[]> {
   const { policies, faults } = await loadPolicies(inputs.policies, {
     ...load,
     ignoreOtherKinds: true,
     jsonMode: true,
-    // What the Kyverno command line does with a namespaced policy of no namespace.
+    // The Kyverno CLI also puts a namespaced policy without a namespace into `default`.
     defaultNamespace: load.defaultNamespace ?? 'default',
   })
   if (faults.length === 0) return policies
@@ -102,7 +102,10 @@ async function policiesOf(inputs: Inputs, load: LoadOptions): Promise<readonly C
   throw new AdmissionError('POLICY_INVALID', message, { faults: faults.map(toFault) })
 }
 
-/** Every resource under the policies about requests, and the payload under those about JSON (image-validating-policy.md 3.16). */
+/**
+ * Evaluates each resource against the Kubernetes-mode policies, and the payload against those with
+ * `evaluation.mode: JSON`.
+ */
 async function judgeAll(
   policies: readonly CompiledPolicy[],
   { resources, payload, userInfo }: Inputs,
@@ -126,13 +129,13 @@ async function judgeAll(
   return judged
 }
 
-/** A policy about JSON is about every payload: its rules, if it has any, are about requests. */
+/** Makes a JSON-mode policy match any payload; its match constraints only apply to requests. */
 function aboutEverything(policy: CompiledPolicy): CompiledPolicy {
   const all = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }
   return { ...policy, matchConstraints: { resourceRules: [all], excludeResourceRules: [] } }
 }
 
-/** What the documents say that compiled policies do not. */
+/** Keys of JSON-mode, unscored and non-image policies, which compiled policies do not record. */
 function namesIn({ policies }: Inputs) {
   const json = new Set<string>()
   const unscored = new Set<string>()

@@ -50,7 +50,7 @@ export function tokensCommand(cli: Cli): Command {
   return tokens
 }
 
-/** A name that no config can hold is a fault of the command line, not of the file. */
+/** Rejects an invalid name up front, so that the error blames the option and not the file. */
 function checkClusterName(name: string): void {
   if (new RegExp(CLUSTER_NAME.pattern, 'u').test(name)) return
   const message = `--cluster ${JSON.stringify(name.slice(0, 100))}: ${CLUSTER_NAME.patternErrorMessage}`
@@ -99,7 +99,7 @@ async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   const cluster = requireCluster(yaml, options.cluster)
   const hashes = hashesOf(cluster)
   if (options.all) {
-    // A cluster without hashes is no valid config, so the hash of a token that nobody was ever shown takes their place.
+    // The config requires at least one hash, so store that of a token that is discarded.
     const config = await setHashes(yaml, cluster, [await hashOf(newToken())])
     const next = 'Deploy to lock the cluster out. `tokens rotate` lets it in again.'
     report(cli, options, { yaml, config, revoked: hashes.length, next })
@@ -122,14 +122,17 @@ async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   return 0
 }
 
-/** What writes all that holds a token of the cluster: webhooks of namespaced policies have URLs of their own, and of each policy its name. */
+/**
+ * The `webhooks` command that regenerates everything containing the token. The printed URLs are not
+ * enough: real ones name policies, and namespaced policies have their own.
+ */
 function applied(config: Config, { cluster: name, config: file }: TokenOptions): string {
   const asks = imageReviewOf(config, name) ? ' --image-policy' : ''
   const where = file === DEFAULT_CONFIG ? '' : ` --config ${shellWord(file)}`
   return `\`countersign webhooks --cluster ${name}${where} --token-file -${asks}\` with this token`
 }
 
-/** A text as one word of a command line. */
+/** Quotes a string for the shell if necessary. */
 function shellWord(text: string): string {
   return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
@@ -189,7 +192,7 @@ function findCluster(yaml: YamlFile, name: string): YAMLMap | undefined {
   )
 }
 
-/** True for a node that is, or has, what other places of the document may be as well: whoever changes it would change those. */
+/** True if the node contains a YAML anchor or alias, so editing it could affect other nodes. */
 function isShared(node: Node): boolean {
   let found = false
   visit(node, {
@@ -212,7 +215,10 @@ function hashesOf(cluster: YAMLMap): string[] {
   return isSeq(tokens) ? (tokens.toJSON() as string[]) : []
 }
 
-/** The config of the file with these hashes, written unless it is no valid one: then throws `CONFIG_INVALID` and writes nothing. */
+/**
+ * Writes these hashes to the file and returns the new config. Throws `CONFIG_INVALID`, without
+ * writing, if the result would be invalid.
+ */
 async function setHashes(
   yaml: YamlFile,
   cluster: YAMLMap | string,

@@ -22,9 +22,10 @@ interface Edit {
 }
 
 /**
- * The file's text with these token hashes for a cluster and every other byte as it was: an operator's comments, indentation and
- * quotes are not ours to change. Where the file is written in a way that cannot be edited in place, the whole document
- * is written anew, comments kept. `cluster` is its node, or the name of one to add.
+ * The file's text with a cluster's token hashes replaced and every other byte preserved, including
+ * comments, indentation and quoting. If an in-place edit is not possible, the document is
+ * reserialised with its comments. Also updates `yaml.document`. `cluster` is the cluster's node, or
+ * the name of one to add.
  */
 export function textWithHashes(
   yaml: YamlFile,
@@ -47,18 +48,18 @@ function says(text: string, document: Document): boolean {
   try {
     return isDeepStrictEqual(parse(text), document.toJS())
   } catch {
-    // An edit that did not fit is not used.
+    // The edit broke the YAML; the caller falls back to reserialising.
     return false
   }
 }
 
-/** Gives an edit the line breaks of the text it is for. */
+/** Converts an edit's line endings to those of `text`. */
 function brokenAs(text: string): (edit: Edit) => Edit {
   const isWindows = text.includes('\r\n')
   return (edit) => (isWindows ? { ...edit, text: edit.text.replaceAll('\n', '\r\n') } : edit)
 }
 
-/** Edits that leave exactly these items in a cluster's list, or give it one. */
+/** Edits that set a cluster's `tokens` to exactly these hashes, creating the list if needed. */
 function newHashes(text: string, cluster: YAMLMap, hashes: readonly string[]): Edit[] | undefined {
   const list = cluster.get('tokens', true)
   if (!isSeq(list) || !list.range) return firstHashes(text, cluster, hashes)
@@ -79,7 +80,7 @@ function newHashes(text: string, cluster: YAMLMap, hashes: readonly string[]): E
   ]
 }
 
-/** The edit that gives a cluster its list: where it has a key without one, or behind its name. */
+/** The edit that creates the list, under an empty `tokens` key or after the cluster's name. */
 function firstHashes(
   text: string,
   cluster: YAMLMap,
@@ -97,7 +98,7 @@ function firstHashes(
   return [insertion(end, `${key}${blockOf(`${indent}  `, hashes)}`)]
 }
 
-/** The edit that puts a cluster behind the last one, or a list of clusters into the file. */
+/** The edit that appends a cluster, creating the `clusters` list if needed. */
 function newCluster(yaml: YamlFile, name: string, hashes: readonly string[]): Edit[] | undefined {
   const { text, document } = yaml
   const clusters = document.get('clusters')
@@ -143,7 +144,7 @@ function pairOf(map: YAMLMap, name: string): Pair | undefined {
   return map.items.find(({ key }) => isScalar(key) && key.value === name)
 }
 
-/** Where a pair of a map on one line ends. */
+/** The end offset of a pair in a flow map. */
 function endOf({ key, value }: Pair): number {
   return [value, key].flatMap((node) => (isNode(node) && node.range ? [node.range[1]] : []))[0] ?? 0
 }
@@ -174,7 +175,7 @@ function endOfItem(text: string, end: number, dashIndent: number): number {
   return at
 }
 
-/** The whole lines a node stands on, the line break included. */
+/** The range of the whole lines that a node spans, including the last line break. */
 function lineOf(text: string, node: unknown): { start: number; end: number } {
   const [from = 0, to = 0] = (isNode(node) && node.range) || []
   // A block collection's range reaches to the next token, so the white space behind it is not its own.

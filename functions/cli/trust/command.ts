@@ -37,7 +37,7 @@ interface TrustOptions {
   output: Format
 }
 
-/** One trusted root to look after; paths as seen from here. */
+/** A trusted root to refresh, with paths usable from the working directory. */
 interface Target {
   mirror: string
   file: string
@@ -46,7 +46,9 @@ interface Target {
 
 const DEFAULT_OUT = 'trusted_root.json'
 
-/** `countersign trust`: the trusted roots on disk, as their TUF repositories have them now. Nothing else of Countersign asks them. */
+/**
+ * `countersign trust`: refreshes trusted roots on disk. No other code contacts TUF repositories.
+ */
 export function trustCommand(cli: Cli): Command {
   return new Command('trust')
     .description('Refresh Sigstore trusted roots through TUF: those of the config, or one.')
@@ -82,7 +84,7 @@ function isFine({ status, notes }: TrustReport, { check }: TrustOptions): boolea
   return status === 'unchanged' || status === 'updated'
 }
 
-/** The one that was named, or all of the config; without either, the public-good one. */
+/** The trusted root named by the options, else all in the config, else the public-good one. */
 async function targetsOf(options: TrustOptions): Promise<Target[]> {
   const { mirror, root, out } = options
   const configured = await configTargets(options.config)
@@ -96,7 +98,7 @@ async function targetsOf(options: TrustOptions): Promise<Target[]> {
   return [{ mirror: wanted, file, ...(start === undefined ? {} : { root: start }) }]
 }
 
-/** What the config lists. Its files are not looked at: they are what this command is here to repair. */
+/** The config's `trust` entries. Their files are not loaded, because they may need repair. */
 async function configTargets(file: string | undefined): Promise<Target[]> {
   if (file === undefined && !existsSync(DEFAULT_CONFIG)) return []
   const config = file ?? DEFAULT_CONFIG
@@ -136,7 +138,7 @@ async function online(
   }
 }
 
-/** The same, unless the functions could not read the trusted root: then what is on disk stays. */
+/** Refuses a verified trusted root that the functions could not load, so the old file stays. */
 async function readable(refreshed: Refreshed): Promise<Refreshed> {
   if (refreshed.status !== 'verified') return refreshed
   try {
@@ -148,7 +150,9 @@ async function readable(refreshed: Refreshed): Promise<Refreshed> {
   }
 }
 
-/** Where trust begins: the file that was named, the package's own copy, or what an earlier refresh began with. */
+/**
+ * The initial TUF root: the named file, the packaged copy, or the one an earlier refresh stored.
+ */
 async function rootOf({ mirror, file, root }: Target): Promise<Uint8Array> {
   if (root !== undefined) {
     const bytes = await readIfThere(root)
@@ -170,7 +174,7 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
   const { root, trustedRoot } = publicGoodSeed()
   await writeWhole([
     { file, content: trustedRoot },
-    // All that tells later how old it is.
+    // The only metadata from which the trusted root's age can be determined later.
     { file: path.join(metadataFolder(file), 'root.json'), content: root },
   ])
   const state = stateOf(root, 'root')
@@ -186,7 +190,7 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
   }
 }
 
-/** What there is, without asking anybody. Throws `CONFIG_INVALID` when the file is no trusted root. */
+/** Reports on the local file without network access. Throws `CONFIG_INVALID` if it is invalid. */
 async function onDisk({ mirror, file }: Target, now: number): Promise<TrustReport> {
   const bytes = await readIfThere(file)
   const metadata = await readState(metadataFolder(file))
@@ -217,7 +221,9 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
   }
 }
 
-/** What an earlier trusted root names; nothing when it is none, so that all of the newer one is new. */
+/**
+ * The previous trusted root's authorities; none if it is missing or invalid, so all show as added.
+ */
 function materialsIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
   if (trustedRoot === undefined) return []
   try {

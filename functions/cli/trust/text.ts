@@ -3,21 +3,24 @@ import { type RepositoryState, ROLES } from '#functions/config/trust/metadata.ts
 import { unreachable } from '#shared/errors.ts'
 import type { Io } from '../common/io.ts'
 
-/** What became of one trusted root; JSON, its members in this order. */
+/** The result for one trusted root, serialised as JSON in this member order. */
 export interface TrustReport {
   mirror: string
   file: string
-  /** `outdated` and `missing`: it was only looked at. `refused`: the repository does not verify. `unreachable`: nobody could tell. */
+  /**
+   * `outdated` and `missing`: the file was only inspected. `refused`: the repository failed
+   * verification. `unreachable`: it could not be fetched.
+   */
   status: 'unchanged' | 'updated' | 'outdated' | 'missing' | 'refused' | 'unreachable'
   reason?: string
   changes: readonly Change[]
-  /** Versions and ends of the repository's metadata. */
+  /** Versions and expiry times of the TUF metadata. */
   metadata: RepositoryState
-  /** What should be done something about soon. */
+  /** Warnings that need action soon. */
   notes: readonly string[]
 }
 
-/** A report as text: what became of the file, what changed, the repository's metadata, and what should be done soon. */
+/** Formats a report: status, changes, metadata versions and warnings. */
 export function trustText(io: Io, report: TrustReport): string {
   const { bold, dim, green, red, yellow } = io.colors
   const { mirror, file, status, reason, changes, metadata, notes } = report

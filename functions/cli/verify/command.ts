@@ -27,7 +27,9 @@ interface VerifyOptions extends SignerOptions {
   output: Format
 }
 
-/** `countersign verify IMAGE`: who signed an image, by the attestors of a policy or by one signer. */
+/**
+ * `countersign verify IMAGE`: verifies an image against a policy's attestors or a single signer.
+ */
 export function verifyCommand(cli: Cli): Command {
   const command = new Command('verify')
     .description("Verify an image against a policy's attestors and say which signature said what.")
@@ -74,7 +76,7 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
   return findings.verdict === 'verified' ? 0 : 1
 }
 
-/** What the command line and the config, if one was named, say about keys and trusted roots; the command line comes first. */
+/** Key service and trusted root settings. Options take precedence over the config. */
 interface Settings {
   kms: KmsSettings
   /** For the loader of policies. */
@@ -84,7 +86,7 @@ interface Settings {
 
 async function settingsOf(options: VerifyOptions, env: Io['env']): Promise<Settings> {
   const settings = await configured(options, env)
-  // A policy means the same wherever it is tried.
+  // With a policy, ignore the variable, so that the result does not depend on the environment.
   const usual = options.policy === undefined ? env.COUNTERSIGN_TRUSTED_ROOT : undefined
   const file = options.trustedRoot ?? usual
   if (!file) return settings
@@ -115,10 +117,10 @@ function kmsSettings(options: VerifyOptions, env: Io['env'], config?: Config['km
   return { endpoints, ...defined({ region, vault }) }
 }
 
-/** Its members that are set. */
+/** Drops the members that are undefined. */
 function defined<T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined)
-  // The same members, fewer of them.
+  // Object.fromEntries loses the key types.
   return Object.fromEntries(entries) as { [K in keyof T]?: Exclude<T[K], undefined> }
 }
 
@@ -142,7 +144,10 @@ async function chosenAttestors(
   throw new AdmissionError('POLICY_INVALID', `${policy} has ${found}`)
 }
 
-/** What an expression gives depends on a request, and here is none: not to ask such an attestor would be to pass over it. */
+/**
+ * Throws `POLICY_UNSUPPORTED` for an attestor computed by an expression: there is no request to
+ * evaluate it on, and skipping it would weaken the verdict.
+ */
 function resolvedOnly({ policy, attestor }: PolicysAttestor): NamedAttestor {
   if (attestor.kind !== 'unresolved') return { policy, attestor }
   const gives = [...new Set(attestor.expressions.map((each) => each.gives))].join(' and ')
@@ -166,7 +171,7 @@ async function attestorsOfPolicies(
     kmsEndpoints: kms.endpoints ?? [],
     ...defined({ kmsRegion: kms.region, kmsVault: kms.vault }),
   })
-  // What a policy means for Pod controllers has the same attestors.
+  // Autogen variants repeat their policy's attestors.
   const written = policies.filter(({ autogen }) => autogen === undefined)
   return written.flatMap((policy) =>
     policy.attestors.map((attestor) => ({ policy: policyKey(policy), attestor })),
@@ -179,7 +184,7 @@ function findingsText(io: Io, { image, digest, verdict, reason, attestors }: Fin
   const lines = [bold(image), ...(digest === undefined ? [] : [dim(digest)])]
   for (const { attestor, policy, key, status, detail, signatures } of attestors) {
     const name = policy === undefined ? attestor : `${policy}/${attestor}`
-    // What is said of each follows, so it is not said twice.
+    // The reason for each signature is listed below, so the summary omits it.
     const counted = `none of ${signatures.length} signatures counts`
     const summary = status === 'rejected' && signatures.length > 0 ? counted : detail
     lines.push('', `${paint[status](status)}  ${bold(name)}  ${dim(key)}`, `  ${summary}`)
@@ -196,7 +201,7 @@ function findingsText(io: Io, { image, digest, verdict, reason, attestors }: Fin
   return `${lines.join('\n')}\n\n${paint[verdict](verdict)}${because}\n`
 }
 
-/** What a registry that speaks plain HTTP looks like to who expects TLS. */
+/** Suggests `--plain-http` for the TLS errors that a plain HTTP registry causes. */
 function hintOf(reason: string): string {
   const isPlain = /ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)/.test(reason)
   return isPlain ? '; a registry without TLS needs --plain-http' : ''

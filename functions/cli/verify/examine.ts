@@ -17,7 +17,7 @@ export interface NamedAttestor {
   attestor: Attestor
 }
 
-/** What one attestor said of the image, and every signature that was looked at for it. */
+/** One attestor's verdict on the image, with every signature examined for it. */
 export interface AttestorReport {
   policy?: string
   attestor: string
@@ -28,7 +28,7 @@ export interface AttestorReport {
   signatures: readonly Candidate[]
 }
 
-/** What all of them said. `reason` tells why nobody could be asked. */
+/** The overall and per-attestor verdicts. `reason` is set if verification could not run. */
 export interface Findings {
   image: string
   digest?: string
@@ -48,10 +48,10 @@ export interface ExamineOptions {
   signal: AbortSignal
 }
 
-/** The whole examination, milliseconds. */
+/** Deadline for the whole verification, milliseconds. */
 const TIMEOUT_MS = 30_000
 
-/** What these attestors say of an image, after every signature of it was looked at. Throws only for bad KMS settings. */
+/** Verifies every signature of an image against each attestor. Throws only for bad KMS settings. */
 export async function examineImage(
   reference: ImageReference,
   attestors: readonly NamedAttestor[],
@@ -99,10 +99,10 @@ function openRegistry(
     const { store } = subjectOf({ repository: { host: '', repository: '' }, digest: '' }, attestor)
     return store === undefined ? [] : [store.host]
   })
-  // Whoever types a host on the command line may talk to it, wherever it is, and to where the policy says signatures are.
+  // The user named this host, so allow it even if private, and the signature repositories too.
   const allowedHosts = [...hosts, ...sources]
   const addresses = { allowedHosts, plainHttpHosts: plainHttp ? hosts : [] }
-  // The logins of this machine stand for those that a policy names.
+  // The user's Docker logins replace the credentials that a policy names.
   const credentialsFor = () => credentials
   return createRegistryClient({
     fetch,
@@ -129,7 +129,7 @@ function toFinding(
   }
 }
 
-/** Where what is trusted comes from. */
+/** A label for the attestor's trust anchor. */
 function keyOf(attestor: Attestor): string {
   if (attestor.kind === 'cosign-keyless') return 'keyless'
   if (attestor.kind === 'notary' || attestor.kind === 'cosign-certificate') return 'certificates'
@@ -147,7 +147,7 @@ function detailOf(verification: Verification): string {
   }
 }
 
-/** Verified when all are (or one, with `any`); otherwise rejected, unless somebody could not tell and that would have mattered. */
+/** Three-valued AND (OR with `any`): inconclusive only if that could change the verdict. */
 function verdictOf(findings: readonly AttestorReport[], any: boolean): Verification['status'] {
   const statuses = findings.map(({ status }) => status)
   const decisive = any ? 'verified' : 'rejected'

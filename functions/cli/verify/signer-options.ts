@@ -6,7 +6,7 @@ import type { CosignSpec } from '#shared/policy/document/attestors.ts'
 import { type KmsSettings, resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 
-/** Whose signature an image has to have, without a policy: the options of `cosign verify`. */
+/** Options that specify a signer without a policy, named as in `cosign verify`. */
 export interface SignerOptions {
   key?: string
   certificateIdentity?: string
@@ -91,7 +91,7 @@ function isIdentity(options: SignerOptions): boolean {
   ].some((option) => option !== undefined)
 }
 
-/** True when something is said about a signature, but not whose it has to be. */
+/** True if an option is set that only makes sense together with a signer. */
 function isExtra({ annotation, annotations, ...options }: SignerOptions): boolean {
   const { insecureIgnoreTlog, insecureIgnoreSct } = options
   return (annotation ?? annotations ?? insecureIgnoreTlog ?? insecureIgnoreSct) !== undefined
@@ -124,7 +124,7 @@ async function signerOf(
 
 async function keyOf(key: string, kms: KmsSettings): Promise<NonNullable<CosignSpec['key']>> {
   if (!/^[a-z0-9]+:\/\//i.test(key)) return { data: (await readText(key, 'KEY_INVALID')).text }
-  // Without a region or a Vault nobody could be asked, which is better said now.
+  // Fail early if the reference lacks a region or a Vault address.
   resolveKeyReference(key, kms)
   return { kms: key }
 }
@@ -134,7 +134,7 @@ async function pemOf(file: string): Promise<string> {
 }
 
 function field<K extends string>(name: K, value: string | undefined): { [key in K]?: string } {
-  // One member of this name, or none.
+  // A computed key widens to string.
   return (value === undefined ? {} : { [name]: value }) as { [key in K]?: string }
 }
 

@@ -7,7 +7,7 @@ import { AdmissionError, type Fault } from '#shared/errors.ts'
 
 const PEM = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----/g
 
-/** A `caBundle`, and when the first of its certificates ends. */
+/** A `caBundle` and the earliest expiry among its certificates. */
 export interface CaBundle {
   /** Base64 of PEM. */
   base64: string
@@ -15,7 +15,7 @@ export interface CaBundle {
   until: string
 }
 
-/** The file with the certificates that the endpoint is trusted by: the one that was named, or that of the cluster in the config. */
+/** The endpoint's CA file: `--ca-bundle`, or else the cluster's `webhooks.caFile`. */
 export function caFileOf(
   { caBundle, config }: { caBundle?: string; config: string },
   { webhooks }: ClusterConfig,
@@ -25,8 +25,9 @@ export function caFileOf(
 }
 
 /**
- * The `caBundle` of a file with PEM certificates. The API server takes any bytes and fails at each call, so that everything is looked at
- * here. Throws `CONFIG_INVALID` with every certificate that is none, is over, or has not begun. `now` is epoch milliseconds.
+ * Reads PEM certificates as a `caBundle`. They are validated here because the API server accepts
+ * any bytes and only fails at call time. Throws `CONFIG_INVALID` listing each certificate that is
+ * malformed, expired or not yet valid. `now` is epoch milliseconds.
  */
 export async function readCaBundle(file: string, now: number): Promise<CaBundle> {
   const { text } = await readText(file, 'CONFIG_INVALID')

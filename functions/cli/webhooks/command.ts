@@ -125,7 +125,7 @@ function print(
   format: Format,
   { plan, files, out }: { plan: Plan; files: readonly OutputFile[]; out: string | undefined },
 ): void {
-  // What goes to kubectl: the rest is for machines with API servers, and would be refused.
+  // Output meant for kubectl must omit the files that are not API objects.
   const printed =
     plan.flavour === 'static' || plan.flavour === 'image-policy'
       ? files

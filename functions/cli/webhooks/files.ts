@@ -5,20 +5,20 @@ import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
 import type { Plan } from './plan.ts'
 
-/** One file of an answer. */
+/** A generated YAML file. */
 export interface OutputFile {
   /** Relative, with `/`. */
   name: string
-  /** Read by the API server itself, and no object of the API. */
+  /** Read from disk by the API server, rather than applied with kubectl. */
   isForServer: boolean
   /** Holds the token of the cluster. */
   isSecret: boolean
   objects: readonly object[]
-  /** What stands above the objects, a line each. */
+  /** Lines of the header comment. */
   comments: readonly string[]
 }
 
-/** Every name there may be. */
+/** Every file name that any flavour can produce. */
 export const FILE_NAMES: readonly string[] = [
   'admission-configuration.yaml',
   'companion.yaml',
@@ -38,7 +38,7 @@ const COMPANION_COMMENTS = [
   'somebody else wrote. Only the validate webhook, which opens the seal, decides whether an image is verified.',
 ]
 
-/** The files of a plan, the same to the byte for the same plan. `folder` is where those of the API server will be on its machine. */
+/** The files of a setup; deterministic. `folder` is their location on the API server's host. */
 export function filesOf(plan: Plan, folder: string): OutputFile[] {
   return [...objectFiles(plan), ...serverFiles(plan, folder)]
 }

@@ -15,19 +15,19 @@ import {
 import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
 import type { SetupOptions } from './options.ts'
 
-/** What an API server needs to ask for ImageReviews. */
+/** The configuration that makes the API server's review plugin send image reviews. */
 export interface ReviewPluginSetup {
   policy: ReviewPluginConfig
   /** Holds the token of the cluster. */
   kubeconfig: object
-  /** Said aloud, a line each: what is not asked about, and what happens when nobody answers. */
+  /** Warnings for the operator: what is not reviewed, and what happens during an outage. */
   notes: readonly string[]
 }
 
-/** What there is to know about one cluster. */
+/** The cluster settings from which the review plugin is configured. */
 export interface ReviewPluginInput {
   cluster: ClusterConfig
-  /** Those of the cluster. */
+  /** The policies granted to the cluster. */
   policies: readonly CompiledPolicy[]
   endpoints: Endpoints
   token: string
@@ -38,7 +38,7 @@ export interface ReviewPluginInput {
   folder: string
 }
 
-/** Why there is no configuration of ImagePolicyWebhook with these options and this config, everything at once. */
+/** All conflicts between the review plugin and these options or this cluster's config. */
 export function reviewPluginRefusals(
   options: SetupOptions,
   { name, imageReview }: ClusterConfig,
@@ -66,7 +66,7 @@ export function reviewPluginRefusals(
   return faults
 }
 
-/** The plugin's configuration and kubeconfig for a cluster, and what an API server would not take of them. */
+/** The review plugin's configuration and kubeconfig, with faults the API server would reject. */
 export function setUpReviewPlugin(
   input: ReviewPluginInput,
 ): ReviewPluginSetup & { faults: Fault[] } {
@@ -103,7 +103,7 @@ function notesOn({ allowTTL, denyTTL }: ReviewPluginConfig, { mode }: ClusterCon
   ]
 }
 
-/** A review is a question only: what mutate does about tags elsewhere, nobody does here. */
+/** Warns about policies that require digests, because the review plugin cannot pin tags. */
 function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[]): string[] {
   if (cluster.mode === 'audit') return []
   const listed = reviewedCluster(cluster).policies

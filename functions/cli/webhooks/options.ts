@@ -1,6 +1,6 @@
 import type { TokenSource } from './token.ts'
 
-/** The options of the command that say what is made. */
+/** The command's options that determine the generated content. */
 export interface SetupOptions extends TokenSource {
   config: string
   cluster: string

@@ -29,27 +29,27 @@ import { minorOf, staticNotes } from './version.ts'
 
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
 
-/** Everything there is to write for one cluster. */
+/** The validated admission configuration of one cluster, before it is laid out as files. */
 export interface Plan {
   cluster: ClusterConfig
-  /** What webhooks call. */
+  /** The URL or Service that the webhooks call. */
   target: WebhookTarget
   flavour: Flavour
   token: UrlToken
-  /** Absent where ImagePolicyWebhook alone is wanted. */
+  /** Absent if only the review plugin is configured. */
   webhooks?: Pick<GeneratedWebhooks, 'mutating' | 'validating'>
   companion: Companion['objects']
   imagePolicy?: ReviewPluginSetup
-  /** How the API server shows who it is. */
+  /** How the API server authenticates itself. */
   credentials: readonly CallerCredential[]
   ca?: CaBundle
-  /** Said aloud: who is not asked about, and what may surprise. */
+  /** Warnings for the operator, such as which requests bypass verification. */
   notes: readonly WebhookNote[]
 }
 
 /**
- * What a cluster has to apply, checked. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every fault of the config, the policies and the
- * configurations; `now` is epoch milliseconds.
+ * Generates and validates a cluster's setup. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every
+ * fault in the config, the policies and the generated objects. `now` is epoch milliseconds.
  */
 export async function planWebhooks(io: Io, options: SetupOptions, now: number): Promise<Plan> {
   const { deployment } = await readDeployment(options.config)
@@ -89,7 +89,10 @@ export async function planWebhooks(io: Io, options: SetupOptions, now: number): 
   }
 }
 
-/** What the options ask for, or undefined where this cluster or its API server cannot have it. What is said about it is for people. */
+/**
+ * Checks the options against the cluster. Returns the Kubernetes minor version and notes for the
+ * operator, or undefined after recording a refusal.
+ */
 async function askedFor(
   refusals: Refusals,
   options: SetupOptions,
@@ -114,7 +117,7 @@ function wantsReviewPlugin({ flavour, imagePolicy }: SetupOptions): boolean {
   return flavour === 'image-policy' || imagePolicy === true
 }
 
-/** Everything that parts are made from but the token. */
+/** All inputs of generation except the token. */
 interface Given {
   options: SetupOptions
   cluster: ClusterConfig
@@ -133,7 +136,7 @@ interface Parts {
   imagePolicy: ReturnType<typeof setUpReviewPlugin> | undefined
 }
 
-/** Stands for a token that is not known yet: an API server never sees the placeholder. */
+/** A well-formed dummy token to validate with, since the API server never sees the placeholder. */
 const STAND_IN = 'a'.repeat(32)
 
 async function checkedParts(
@@ -170,7 +173,7 @@ async function partsOf(given: Given, token: string): Promise<Parts> {
   return { target, webhooks, companion, imagePolicy }
 }
 
-/** What there is to say, first about the cluster. What there is to say about the policies themselves, `lint` and `build` say. */
+/** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
 function notesOn(
   { options, cluster }: Given,
   { webhooks, companion, imagePolicy }: Parts,

@@ -1,7 +1,7 @@
 import { countedFaults } from '#functions/config/files.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 
-/** What is wrong with one plan, from wherever it was found: all of it is told at once. */
+/** Collects the errors of all setup steps, so that they are reported together. */
 export class Refusals {
   readonly #cluster: string
   readonly #thrown: AdmissionError[] = []
@@ -10,7 +10,7 @@ export class Refusals {
     this.#cluster = cluster
   }
 
-  /** What the work gives, or undefined where it throws an AdmissionError, which is kept. */
+  /** Runs `work`; if it throws an AdmissionError, records that and returns undefined. */
   async from<T>(work: () => T | Promise<T>): Promise<T | undefined> {
     try {
       return await work()
@@ -29,7 +29,7 @@ export class Refusals {
     return this.#thrown.length === 0
   }
 
-  /** Throws `CONFIG_INVALID` with all of them; one alone as it is. */
+  /** Rethrows a single error unchanged, or several combined as `CONFIG_INVALID`. */
   throwIfAny(): void {
     const [first, ...others] = this.#thrown
     if (first === undefined) return

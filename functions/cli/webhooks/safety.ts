@@ -7,7 +7,7 @@ import type { SetupOptions } from './options.ts'
 const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
 const SYSTEM_NAMESPACES = ['kube-node-lease', 'kube-system']
 
-/** Namespaces that must work while the functions do not. */
+/** Excludes the namespaces that must keep working while the functions are down. */
 export const SAFE_NAMESPACES: LabelSelector = {
   matchExpressions: [
     { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: SYSTEM_NAMESPACES },
@@ -15,7 +15,7 @@ export const SAFE_NAMESPACES: LabelSelector = {
   ],
 }
 
-/** Said aloud of webhooks: who is not asked about, and what fails open. */
+/** Warnings for the operator about what bypasses the webhooks and what fails open. */
 export function safetyNotes(
   { safeSelectors, forceIgnore, imagePolicy }: SetupOptions,
   { webhooks, imageReview, mode }: ClusterConfig,
@@ -49,7 +49,7 @@ export function safetyNotes(
   return notes
 }
 
-/** Said aloud of ImagePolicyWebhook. */
+/** Warnings for the operator about the review plugin. */
 export function reviewPluginNotes(
   { service }: SetupOptions,
   { notes }: ReviewPluginSetup,

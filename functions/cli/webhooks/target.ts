@@ -3,8 +3,9 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { WebhookTarget } from '#shared/webhook/types.ts'
 
 /**
- * What webhooks call: the endpoint, or the Service of the cluster that leads to it. `below` is the path with cluster and token. Throws
- * `CONFIG_INVALID` for a Service that is none, or that cannot lead to the endpoint.
+ * The webhooks' target: the endpoint's URLs, or an in-cluster Service that forwards to them.
+ * `below` is the path with cluster and token. Throws `CONFIG_INVALID` if `service` is malformed or
+ * the functions are on different hosts.
  */
 export function targetOf(
   { service }: { service?: string },

@@ -6,7 +6,7 @@ import type { OutputFile } from './files.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
 import type { Plan } from './plan.ts'
 
-/** What the cluster will ask, for people: every webhook with what it is about, what is left out, and which files say so. The token is not in it. */
+/** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
 export function planText(
   io: Io,
   plan: Plan,
@@ -65,7 +65,7 @@ function webhookText(webhook: Webhook): string {
   return `  ${name}  ${facts.join(', ')}\n    calls ${policiesText(webhook)}\n    about ${about}\n`
 }
 
-/** The end of the path: what stands before it holds the token. */
+/** The route and policy names of the URL, without the prefix that contains the token. */
 function policiesText({ clientConfig }: Webhook): string {
   const called = clientConfig.url ?? clientConfig.service?.path ?? ''
   return /\/n?ivpol\/(?:mutate|validate)\/.*$/.exec(called)?.[0] ?? ''

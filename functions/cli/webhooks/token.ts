@@ -10,7 +10,7 @@ export interface TokenSource {
   tokenPlaceholder?: string | true
 }
 
-/** What stands in the place of the token in every URL. */
+/** The token segment of the generated URLs: the real token or a placeholder. */
 export interface UrlToken {
   text: string
   /** It is to be replaced by the token before anything is applied. */
@@ -22,17 +22,18 @@ export interface UrlToken {
 export const TOKEN_VARIABLE = 'COUNTERSIGN_TOKEN'
 const PLACEHOLDER = `\${${TOKEN_VARIABLE}}`
 
-/** Printed on one line, and no step to another folder. */
+/** Printable ASCII that forms a single path segment other than `.` and `..`. */
 const PLACEHOLDER_TEXT = /^(?!\.{1,2}$)(?!.*[/?#])[!-~]+$/
-/** What stands in a path as it is. */
+/** A path segment that needs no escaping. */
 const TOKEN_TEXT = /^(?!\.{1,2}$)[A-Za-z0-9._~-]+$/
 
 /** Longest input that is read for a token, bytes. */
 const MAX_TOKEN_INPUT_BYTES = 4096
 
 /**
- * The token of the cluster: the config has only its hash, so that it is given in a file, on standard input or in the environment, and
- * checked. Throws `CONFIG_INVALID` without the token when there is none or it is not one of this cluster.
+ * The placeholder, or the cluster's token from a file, standard input or the environment, checked
+ * against the hashes in the config. Throws `CONFIG_INVALID`, never quoting the token, if it is
+ * missing or does not belong to this cluster.
  */
 export async function urlToken(
   io: Io,

@@ -5,7 +5,7 @@ import { AdmissionError } from '#shared/errors.ts'
 const STATIC_MINOR = 36
 const STATIC_DEFAULT_MINOR = 37
 
-/** The minor version to write for; newer ones than are known take what the newest known takes. Throws `CONFIG_INVALID`. */
+/** Parses the Kubernetes minor version, capped at the newest known. Throws `CONFIG_INVALID`. */
 export function minorOf(version: string | undefined): number | undefined {
   if (version === undefined) return undefined
   const minor = Number(/^1\.([0-9]{1,2})$/.exec(version)?.[1] ?? Number.NaN)
@@ -18,7 +18,10 @@ export function minorOf(version: string | undefined): number | undefined {
   return Math.min(minor, NEWEST_MINOR)
 }
 
-/** What to say about manifest-based admission in this version. Throws `CONFIG_INVALID` where the API server would not read the files at all. */
+/**
+ * Notes on manifest-based admission in this version. Throws `CONFIG_INVALID` if the API server
+ * could not load the files.
+ */
 export function staticNotes(
   { service }: { service?: string },
   minor: number | undefined,

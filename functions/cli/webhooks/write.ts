@@ -32,7 +32,7 @@ export async function differingFiles(
   return differing.flat()
 }
 
-/** Files that this command writes for other options and that are still below the folder: whoever applies all of it applies them, too. */
+/** Files left by a run with other options, which applying the whole folder would pick up. */
 export async function staleFiles(folder: string, files: readonly OutputFile[]): Promise<string[]> {
   const written = new Set(files.map(({ name }) => name))
   const others = FILE_NAMES.filter((name) => !written.has(name))

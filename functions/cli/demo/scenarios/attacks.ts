@@ -14,15 +14,16 @@ import {
 } from '../scenario.ts'
 import type { Stage } from '../stage.ts'
 
-/** No mutating webhook, and a validate function that remembers nothing: only the seal could speak for the image. */
+/** No mutating webhook and cold caches, so that only the seal could get the image admitted. */
 const BARE = { cold: true, mutating: false }
 
-/** Longer than a seal lives, clock difference included, milliseconds. */
+/** Longer than a seal's lifetime plus the allowed clock skew, milliseconds. */
 const PAST_ITS_LIFETIME_MS = 130_000
 
 /**
- * What somebody tries who may create Pods, read the annotations of others, or run a webhook after ours. For the replays the mutating webhook
- * is not registered: it would replace the annotations before anybody looks at them.
+ * Attacks by a user who can create Pods, read other Pods' annotations, or run a later webhook.
+ * Replays run without the mutating webhook, which would overwrite the annotations before validate
+ * sees them.
  */
 export const ATTACKS: readonly Scenario[] = [
   {
@@ -178,7 +179,7 @@ async function sealedPod(stage: Stage, name: string): Promise<Model> {
   return { object: admission.object ?? object, image }
 }
 
-/** The same, after its image has lost its signature: nothing but the seal could still speak for it. */
+/** An admitted Pod whose image's signature was then deleted, so only the seal vouches for it. */
 async function withdrawnPod(stage: Stage, name: string): Promise<Model> {
   const model = await sealedPod(stage, name)
   stage.withdraw(model.image)

@@ -3,7 +3,7 @@ import { EXCUSED_POLICY, EXCUSED_REPOSITORY, SKIPPED_NAMESPACE } from '../excuse
 import { imagesOf, pod } from '../pod.ts'
 import { admitted, denied, pinned, type Scenario, sealCounts } from '../scenario.ts'
 
-/** Exceptions let in what they are about and nothing else. */
+/** A PolicyException exempts only the images or requests that it matches. */
 export const EXCEPTIONS: readonly Scenario[] = [
   {
     name: 'exceptions',

@@ -2,10 +2,10 @@ import { type DemoImage, pinnedReference } from '../images.ts'
 import { pod } from '../pod.ts'
 import { denied, type Scenario, within } from '../scenario.ts'
 
-/** More than enough for functions that do not wait for what does not answer, milliseconds. */
+/** A generous bound on the response time of a function that fails fast, milliseconds. */
 const SOON_MS = 3000
 
-/** What happens when the outside world does not answer: a denial with the reason, before the API server gives up. */
+/** Registry and KMS outages: a denial with the reason arrives before the API server times out. */
 export const OUTAGES: readonly Scenario[] = [
   {
     name: 'registry-down',
@@ -67,7 +67,7 @@ export const OUTAGES: readonly Scenario[] = [
   },
 ]
 
-/** The message about an image that nobody could be asked about. */
+/** Matches the denial message of an inconclusive verification. */
 function couldNotVerify(image: DemoImage, why: RegExp): RegExp {
   return new RegExp(
     `^Policy signed-images error: .*could not verify image ${literal(pinnedReference(image))}, .*${why.source}`,

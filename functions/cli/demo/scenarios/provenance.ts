@@ -4,7 +4,7 @@ import { type DemoImage, pinnedReference } from '../images.ts'
 import { pod } from '../pod.ts'
 import { admitted, callOf, denied, pinned, type Scenario } from '../scenario.ts'
 
-/** Somebody else who might have built an image. */
+/** An untrusted builder id. */
 const LAPTOP = 'https://laptop.example.com/bob'
 
 /** A provenance that names its builder. */
@@ -15,7 +15,7 @@ function provenanceBy(builder: string): JsonValue {
   }
 }
 
-/** What is known of how an image was built decides, not only who vouches for it. */
+/** Admission that depends on the content of an attestation as well as on its signer. */
 export const PROVENANCES: readonly Scenario[] = [
   {
     name: 'provenance',

@@ -3,7 +3,7 @@ import { pod } from '../pod.ts'
 import { REVIEWED_POLICY } from '../reviewed.ts'
 import { admitted, deniedByReview, pinned, reviewedImages, type Scenario } from '../scenario.ts'
 
-/** The API server asks about images itself, with ImagePolicyWebhook. */
+/** Admission through the review plugin (ImagePolicyWebhook). */
 export const REVIEWS: readonly Scenario[] = [
   {
     name: 'image-review',

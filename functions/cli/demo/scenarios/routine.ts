@@ -15,13 +15,13 @@ import {
   unsignedByWorkflow,
 } from '../scenario.ts'
 
-/** Where cosign 2 and cosign 3 put what goes with a signature. */
+/** Where cosign 2 and cosign 3 store a signature's certificate and log entry. */
 const WORKFLOW_SIGNATURES = [
   ['workflow', 'beside it under its tag'],
   ['workflow-bundle', 'with it in a bundle'],
 ] as const
 
-/** An ordinary day: what is signed gets in, what is not stays out, and what a policy only reports is reported. */
+/** Normal operation: signed images are admitted, others denied; Audit and Warn only report. */
 export const ROUTINE: readonly Scenario[] = [
   {
     name: 'signed',
