@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
-/** The port of a server that was made to listen on the loopback interface. Rejects when the port is taken; 0 picks a free one. */
+/** Listens on the loopback interface and returns the port; 0 picks a free one. Rejects if taken. */
 export async function listenLocally(server: Server, port = 0): Promise<number> {
-  // Longer than a busy machine takes between two requests: a client would find its connection cut.
+  // Generous, so that a client on a busy machine does not reuse a connection that was just closed.
   server.keepAliveTimeout = 60_000
   server.listen(port, '127.0.0.1')
   await once(server, 'listening')
@@ -31,7 +31,7 @@ export async function bodyOf(request: IncomingMessage): Promise<Buffer> {
 
 const CHUNK = Buffer.alloc(64 * 1024, ' ')
 
-/** Sends until nobody reads any more. */
+/** Streams an endless body until the client disconnects. */
 export function pour(response: ServerResponse): void {
   const more = () => {
     while (!response.destroyed && response.write(CHUNK));

@@ -11,16 +11,16 @@ import {
 } from '#shared/json.ts'
 import { exchange, growth } from './webhook.ts'
 
-/** ImagePolicyWebhook as an API server is configured with it (`specs/kubernetes-admission.md` 9.3). */
+/** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
 export interface ReviewPluginOptions {
   /** `server` of the kubeconfig: called as it is. */
   url: string
   /** PEM. */
   ca: string
-  /** Seconds; 0 is the default, -1 keeps nothing. */
+  /** Seconds; 0 selects the default, -1 disables caching. */
   allowTTL?: number
   denyTTL?: number
-  /** Milliseconds before the second try, and half as many again before each one after it; 0 is the default. */
+  /** Milliseconds before the first retry, growing by a factor of 1.5; 0 selects the default. */
   retryBackoff?: number
   /** Whether Pods are admitted where the backend does not answer. */
   defaultAllow?: boolean
@@ -32,13 +32,13 @@ export interface ReviewPluginOptions {
   meter?: () => Readonly<Record<string, number>>
 }
 
-/** An ImageReview that was asked, or answered from memory. */
+/** One image review, sent to the backend or answered from the cache. */
 export interface ReviewPluginCall {
   /** As it went over the wire. */
   spec: JsonObject
-  /** What came back, or was kept; undefined where nothing did. */
+  /** The received or cached status; undefined if the call failed. */
   status?: ReviewStatus
-  /** Why the call counts as failed, in the API server's words, and its HTTP status if it had one. */
+  /** The API server's error message for a failed call; `code` is its HTTP status, if any. */
   failure?: string
   code?: number
   cached: boolean
@@ -53,7 +53,7 @@ export interface ReviewStatus {
   auditAnnotations: Readonly<Record<string, string>>
 }
 
-/** What became of a request. */
+/** The plugin's decision on a request. */
 export interface ReviewPluginResult {
   call: ReviewPluginCall
   refusal: { code: number; message: string } | undefined
@@ -61,26 +61,26 @@ export interface ReviewPluginResult {
 }
 
 export interface ReviewPlugin {
-  /** Undefined for what the plugin does not look at. Never throws for anything a backend does. */
+  /** Undefined for requests that the plugin ignores. Backend failures never throw. */
   review(request: AdmissionRequest): Promise<ReviewPluginResult | undefined>
   close(): void
 }
 
 const AUDIT_PREFIX = 'imagepolicywebhook.image-policy.k8s.io/'
 const ANNOTATION = '.image-policy.k8s.io/'
-/** Defaults of an API server: seconds, and milliseconds for the last. */
+/** The API server's defaults: TTLs in seconds, backoff in milliseconds. */
 const ALLOW_TTL = 300
 const DENY_TTL = 30
 const RETRY_BACKOFF = 500
 const TRIES = 5
 const BACKOFF_FACTOR = 1.5
-/** One try, milliseconds. */
+/** Timeout per attempt, milliseconds. */
 const TRY_TIMEOUT_MS = 30_000
-/** Answers that are kept. */
+/** Capacity of the response cache. */
 const KEPT = 1024
 const AGAIN: ReadonlySet<number | undefined> = new Set([429, 500, 504])
 
-/** The plugin, with a memory of its own. */
+/** Emulates ImagePolicyWebhook. Each instance has its own response cache. */
 export function createReviewPlugin(options: ReviewPluginOptions): ReviewPlugin {
   const agent = new https.Agent({ ca: options.ca, keepAlive: true })
   const kept = new Map<string, { status: ReviewStatus; until: number }>()
@@ -157,7 +157,7 @@ async function ask(
   }
 }
 
-/** Answers that were given once; the one that was asked for least lately goes first. */
+/** Caches a status, evicting the least recently used entry when full. */
 function keep(
   kept: Map<string, { status: ReviewStatus; until: number }>,
   key: string,
@@ -171,7 +171,7 @@ function keep(
   if (kept.size > KEPT && oldest !== undefined) kept.delete(oldest)
 }
 
-/** Asks up to five times, where the next one may be answered: the connection broke, or the server said so. */
+/** Posts the review in up to five attempts, retrying on a reset connection or retryable status. */
 async function tryAgain(spec: JsonObject, agent: https.Agent, options: ReviewPluginOptions) {
   const review = {
     kind: 'ImageReview',
@@ -193,7 +193,7 @@ async function tryAgain(spec: JsonObject, agent: https.Agent, options: ReviewPlu
   }
 }
 
-/** Kind and version may be missing; where they are there they have to be right. Without a status the answer is no. */
+/** Parses a response. `kind` and `apiVersion` must match if present; a missing status denies. */
 function readAnswer(body: string): ReviewStatus {
   const answer = parseJson(body)
   if (!isJsonObject(answer)) throw new TypeError('the answer is no object')
@@ -217,7 +217,7 @@ function readAnswer(body: string): ReviewStatus {
   }
 }
 
-/** Whether the key of an audit annotation is one: a name behind the prefix. */
+/** A valid audit annotation key, without its prefix. */
 const AUDIT_KEY = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/
 
 function outcomeOf(
@@ -235,7 +235,7 @@ function outcomeOf(
       return { call, refusal: undefined, auditAnnotations }
     }
     const text = code === undefined || code === 403 ? failure : `Error contacting webhook: ${code}`
-    // What is forbidden already is not wrapped again.
+    // The API server does not wrap an error that is already Forbidden.
     const refusal = code === 403 ? { code, message: text } : forbidden(text)
     return { call, refusal, auditAnnotations: {} }
   }
@@ -255,7 +255,7 @@ function denialText(reason: string): string {
     : `image policy webhook backend denied one or more images: ${reason}`
 }
 
-/** While the API server has not made up the name yet, the beginning of it. */
+/** The Pod's name, or its `generateName` while it has none. */
 function nameOf({ name, object }: AdmissionRequest): string {
   const metadata = object === null ? undefined : getOwn(object, 'metadata')
   const [own, generated] = ['name', 'generateName'].map((key) =>

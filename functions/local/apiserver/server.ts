@@ -26,14 +26,14 @@ export interface WebhookCall {
   response?: VerifiedResponse
   /** The decoded patch; empty when nothing was to be changed. */
   patch: readonly JsonPatchOperation[]
-  /** Why the call counts as failed, in the API server's words. */
+  /** The API server's error message for a failed call. */
   failure?: string
   ms: number
   /** By how much each counter of `meter` grew during the call. */
   used: Readonly<Record<string, number>>
 }
 
-/** The API server's last word on one submission. */
+/** The final outcome of one submission. */
 export interface Admission {
   allowed: boolean
   /** HTTP status of a refusal; 0 when allowed. */
@@ -46,12 +46,12 @@ export interface Admission {
   /** The ImageReview of this submission, if ImagePolicyWebhook is on and there was one. */
   imageReviews: readonly ReviewPluginCall[]
   warnings: readonly string[]
-  /** As they stand in the audit log: `<webhook name>/<key>`, and the chain's own. */
+  /** Keyed as in the audit log: `<webhook name>/<key>`, plus the API server's own keys. */
   auditAnnotations: Readonly<Record<string, string>>
   ms: number
 }
 
-/** A step of the chain that is not ours: another mutating webhook, configured after ours. Returns the changed object. */
+/** A third-party mutating webhook that runs after Countersign's. Returns the changed object. */
 export type OtherWebhook = (object: JsonObject) => JsonObject
 
 export interface ApiServerOptions {
@@ -75,14 +75,15 @@ export interface ApiServer {
 }
 
 /**
- * The admission side of an API server: mutating webhook, other webhooks, one reinvocation, the names and ids the store sets, ImagePolicyWebhook,
- * validating webhook (`specs/kubernetes-admission.md` 0.1, 1, 2.6–2.10, 4, 9). It checks every answer as the API server does and speaks its words. Not
- * modelled: matching rules, in-tree plugins, schema defaulting, and `Retry-After`.
+ * Emulates kube-apiserver's admission chain, in order: mutating webhook, other webhooks, one
+ * reinvocation, generated name and uid, review plugin, validating webhook. Responses are validated
+ * as the API server does, with its error messages. Not modelled: matching rules, other in-tree
+ * plugins, schema defaulting, and `Retry-After`.
  */
 export function createApiServer(options: ApiServerOptions): ApiServer {
   const client = createWebhookClient(options.ca)
   const { ca, now, meter, imagePolicy } = options
-  // What it has been told it keeps, however many submissions there are.
+  // Created once, so that its cache is shared by all submissions.
   const images =
     imagePolicy && createReviewPlugin({ ...imagePolicy, ca, now, ...(meter && { meter }) })
   return {
@@ -100,7 +101,7 @@ interface Refusal {
   message: string
 }
 
-/** Whom a chain asks. */
+/** The clients that all chains of one API server share. */
 interface Backends {
   client: WebhookClient
   images: ReviewPlugin | undefined
@@ -189,7 +190,7 @@ class Chain {
     return this.#refusal(webhook, call)
   }
 
-  /** Of the object as it will be stored: plugins of the API server itself come before webhooks. */
+  /** Reviews the final object. In-tree plugins run before validating webhooks. */
   async #reviewImages(): Promise<Refusal | undefined> {
     const request = toAdmissionRequest(this.#submission, this.#object)
     const reviewed = await this.#images?.review(request)
@@ -238,7 +239,7 @@ class Chain {
   }
 }
 
-/** The answer after the API server's checks, or the failure they make of it. */
+/** Validates a response as the API server does; an invalid one becomes a `failure`. */
 function readReply(
   body: string,
   uid: string,
@@ -267,7 +268,10 @@ function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown)
 }
 
-/** The status of a webhook's "no" (`specs/kubernetes-admission.md` 2.10), or undefined when it said yes. */
+/**
+ * The error for a webhook's denial, or undefined if it allowed the request. As in the API server,
+ * the code is at least 400 and `reason` substitutes for an empty `message`.
+ */
 function rejection(webhook: CalledWebhook, response: VerifiedResponse): Refusal | undefined {
   if (response.allowed) return undefined
   const { message, reason, code } = response.status ?? {}

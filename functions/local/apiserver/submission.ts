@@ -16,16 +16,16 @@ export interface Submission {
   oldObject?: JsonObject | null
   /** `ephemeralcontainers`, `status`, `scale`; the object itself when absent. */
   subResource?: string
-  /** Where the object's `metadata.namespace` is not set. */
+  /** Used if the object has no `metadata.namespace`. */
   namespace?: string
   userInfo?: UserInfo
   dryRun?: boolean
 }
 
-/** Resource names of the kinds that the demo and the tests submit; any other kind is lower-cased with an `s`. */
+/** Irregular resource names; any other kind is lower-cased with an `s` appended. */
 const RESOURCES: Readonly<Record<string, string>> = { NetworkPolicy: 'networkpolicies' }
 
-/** User of a submission that names none. */
+/** The default requesting user. */
 const DEVELOPER: UserInfo = { username: 'dev@example.com', groups: ['system:authenticated'] }
 
 /**
@@ -90,7 +90,7 @@ function stringOf(value: JsonValue | undefined): string | undefined {
 }
 
 const NAME_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789'
-/** The generated part of a name, characters, and what a prefix is cut to so that both fit into 63. */
+/** Lengths of a generated name's random suffix and of its prefix, 63 characters in total. */
 const RANDOM_CHARS = 5
 const MAX_PREFIX_CHARS = 58
 

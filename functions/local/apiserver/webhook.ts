@@ -15,7 +15,7 @@ export interface CalledWebhook {
   reinvocationPolicy?: 'Never' | 'IfNeeded'
 }
 
-/** What came back over HTTPS, before anything in it is believed; or why nothing did, in the API server's words, and what status it had. */
+/** An unvalidated response body, or the API server's error message with any HTTP status. */
 export type Reply =
   | { ok: true; body: string; ms: number }
   | { ok: false; reason: string; status?: number; ms: number }
@@ -30,7 +30,7 @@ export interface WebhookClient {
   close(): void
 }
 
-/** A client that trusts exactly `ca` (PEM). It follows no redirect and tries nothing twice. */
+/** A client that trusts only `ca` (PEM), without redirects or retries. */
 export function createWebhookClient(ca: string): WebhookClient {
   const agent = new https.Agent({ ca, keepAlive: true })
   return { post: (webhook, request) => post(agent, webhook, request), close: () => agent.destroy() }
@@ -50,7 +50,7 @@ async function post(
   return exchange(agent, url, text, webhook.timeoutSeconds * 1000)
 }
 
-/** What an HTTPS server answers to a text of JSON. Never throws. */
+/** POSTs a JSON body over HTTPS. Never throws. */
 export async function exchange(
   agent: https.Agent,
   url: URL,
@@ -111,7 +111,7 @@ function transportText(thrown: unknown, url: URL): string {
   return message ?? String(thrown)
 }
 
-/** The client's text for a status outside 200–206 (`specs/kubernetes-admission.md` 2.9). */
+/** client-go's error message for a status outside 200–206. */
 function statusText(status: number, body: string): string {
   switch (status) {
     case 400:

@@ -9,8 +9,8 @@ import {
 import { ecdsaSign, ecdsaVerify } from './ecdsa.ts'
 
 /**
- * Signing and verifying a digest that was made elsewhere, which node:crypto has no call for. For the local KMS only:
- * the arithmetic here is not constant-time.
+ * Schemes for signing and verifying a precomputed digest, for which node:crypto has no API. Only
+ * the local KMS may sign this way: the arithmetic is not constant-time.
  */
 
 export type DigestScheme = 'ECDSA' | 'RSASSA_PKCS1_V1_5' | 'RSASSA_PSS'
@@ -55,7 +55,7 @@ export function verifyDigest(
       }
     }
   } catch {
-    // OpenSSL throws on a signature of the wrong length or padding: it is wrong, which is all that was asked.
+    // OpenSSL throws on a wrong length or padding, which just means an invalid signature.
     return false
   }
 }

@@ -194,7 +194,7 @@ function signatureCall(store: KeyStore, input: KmsRequestBody): SignatureCall {
       `Digest is invalid length for algorithm ${algorithm}.`,
     )
   }
-  // The name is one of the key's own algorithms, so nothing but these can be in front of the hash.
+  // `usableFor` checked the algorithm against the key's list, so its prefix is a known scheme.
   return {
     key,
     algorithm,

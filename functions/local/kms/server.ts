@@ -4,7 +4,7 @@ import { KmsError } from './error.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'
 
-/** Something that goes wrong on purpose, for one operation or for all. */
+/** An injected fault, for one operation or for all. */
 export type InjectedKmsFault = { operation?: string } & (
   | { kind: 'throttle'; times: number }
   | { kind: 'error'; type: string; times: number }
@@ -21,12 +21,12 @@ export interface KmsEmulatorOptions {
 
 /** A local KMS: real key material behind the real wire format (AWS JSON 1.1), for the demo and the tests. */
 export interface KmsEmulator {
-  /** `http://127.0.0.1:<port>`, what the operator's endpoint list has to hold. */
+  /** `http://127.0.0.1:<port>`; must be listed in the config's `kms.endpoints`. */
   readonly url: string
   readonly region: string
   /** Requests so far, by operation. */
   readonly calls: Readonly<Record<string, number>>
-  /** A key made without a request, in the caller's account unless another is given. */
+  /** Creates a key directly, in the emulator's account unless another is given. */
   createKey(request: KeyRequest & { alias?: string; account?: string }): Promise<LocalKey>
   /** The replica in this region of a multi-region key of another emulator. */
   replicate(primary: LocalKey): LocalKey
@@ -123,7 +123,7 @@ function parseInput(body: string): KmsRequestBody {
   return input as KmsRequestBody
 }
 
-/** Throws, waits, or says true when the connection is to be cut. */
+/** Applies the injected fault: throws, delays, or returns true to drop the connection. */
 async function misbehave(operation: string, state: State): Promise<boolean> {
   const { fault } = state
   if (fault === undefined || (fault.operation ?? operation) !== operation) return false
@@ -150,7 +150,7 @@ async function misbehave(operation: string, state: State): Promise<boolean> {
 const AUTHORIZATION =
   /^AWS4-HMAC-SHA256 Credential=[A-Za-z0-9]{3,128}\/\d{8}\/([a-z0-9-]+)\/kms\/aws4_request, ?SignedHeaders=[a-z0-9;-]+, ?Signature=[0-9a-f]{64}$/
 
-/** The shape of a Signature Version 4 header: unsigned callers fail here as they would on AWS. */
+/** Checks only the format and region of the SigV4 header, so unsigned calls fail as on AWS. */
 function checkAuthorization({ headers }: IncomingMessage, region: string): void {
   const { authorization } = headers
   if (authorization === undefined) {

@@ -94,7 +94,7 @@ interface Alias {
   updatedAt: number
 }
 
-/** What KMS says of whatever is not there, or not for the caller, in another account: it does not tell which. */
+/** KMS's message for a key in another account, the same whether it is missing or forbidden. */
 const FOREIGN =
   'not authorized to perform this on this resource because the resource does not exist in this Region, no resource-based policies allow access, or a resource-based policy explicitly denies access'
 
@@ -185,7 +185,7 @@ export class KeyStore {
     return this.#key(name.replace(/^key\//, ''), asked)
   }
 
-  /** The key, once its state lets it be used. */
+  /** Like `find`, but throws for a key that is disabled or pending deletion. */
   findUsable(keyId: string): LocalKey {
     const key = this.find(keyId)
     if (key.state === 'Disabled') throw new KmsError('DisabledException', `${key.arn} is disabled.`)

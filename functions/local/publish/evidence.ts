@@ -6,15 +6,15 @@ import type { LeafOptions } from '../sigstore/certificate.ts'
 import type { Document } from '../sigstore/log.ts'
 import { type EvidenceSource, localSigner, type Signer } from './signer.ts'
 
-/** Which witnesses of a local Sigstore see a signature; `entry` may make the log's entry wrong. */
+/** Which transparency log and timestamp a signature gets; `entry` can corrupt the log entry. */
 export interface WitnessOptions {
   rekor?: 'v1' | 'v2' | 'unknown' | 'none'
-  /** Seconds; null: no timestamp. By default one where the log tells no time. */
+  /** Epoch seconds, or null for no timestamp. By default there is one unless Rekor v1 is used. */
   timestamp?: number | null
   entry?: SigstoreBundleOptions
 }
 
-/** The same signer, whose signatures the witnesses of a local Sigstore have seen. */
+/** Wraps a signer so that its signatures get a log entry and timestamp from a local Sigstore. */
 export function witnessed(
   signer: Signer,
   sigstore: LocalSigstore,
@@ -29,12 +29,12 @@ export function witnessed(
   return { ...signer, evidence }
 }
 
-/** The same signer with its certificate and those above it, DER. */
+/** Wraps a signer with its DER certificate chain, leaf first. */
 export function certified(signer: Signer, certificates: readonly Uint8Array[]): Signer {
   return { ...signer, evidence: { ...signer.evidence, certificates } }
 }
 
-/** A signer as keyless signing makes one: a new key, a certificate for minutes, and witnesses. */
+/** A keyless signer: an ephemeral key, a short-lived certificate, and a log entry or timestamp. */
 export function keylessSigner(
   sigstore: LocalSigstore,
   options: WitnessOptions & { leaf?: LeafOptions; key?: KeyObject } = {},
@@ -45,13 +45,13 @@ export function keylessSigner(
   return witnessed(certified(signer, [leaf]), sigstore, options)
 }
 
-/** What was signed and how, for the log. */
+/** A signature with the inputs for its log entry and timestamp. */
 export interface Made {
   signature: Uint8Array
   message: Uint8Array
   /** The statement inside the message. */
   payload?: Uint8Array
-  /** What a timestamp is over. */
+  /** The bytes to timestamp. */
   stamped: Uint8Array
 }
 
@@ -117,9 +117,12 @@ function entryOf(
   return evidence.entry?.(about, payload === undefined ? 'message' : 'dsse')
 }
 
-/** cosign's own form of a promise; an entry without one, as of Rekor v2, has no place on a layer. */
+/**
+ * The inclusion promise in cosign's annotation format. Undefined for an entry without one, as from
+ * Rekor v2, which a layer cannot carry.
+ */
 function promiseOf(entry: Document | undefined): Document | undefined {
-  // What a local Sigstore itself made.
+  // The entry comes from LocalSigstore, so its shape is known.
   const { inclusionPromise, canonicalizedBody, integratedTime, logIndex, logId } = (entry ??
     {}) as {
     inclusionPromise?: { signedEntryTimestamp: string }

@@ -22,7 +22,7 @@ export interface ImageContents {
   labels?: Record<string, string>
 }
 
-/** The descriptor of a real one-layer Linux image as it was pushed. The same contents give the same digest. */
+/** Pushes a valid one-layer Linux image. The same contents give the same digest. */
 export async function pushImage(target: PushTarget, contents: ImageContents): Promise<Descriptor> {
   const tar = tarOf('hello', Buffer.from(contents.text))
   const config = {
@@ -41,7 +41,7 @@ export async function pushImage(target: PushTarget, contents: ImageContents): Pr
   return pushManifest(target, manifest, contents.tag === undefined ? {} : { tag: contents.tag })
 }
 
-/** The descriptors of a multi-arch index and of its two platform images, as they were pushed. */
+/** Pushes a multi-arch index and its two platform images. */
 export async function pushMultiArchImage(
   target: PushTarget,
   contents: Omit<ImageContents, 'architecture'>,

@@ -21,7 +21,7 @@ export interface PushedLayer {
 
 /** An artifact that refers to an image. */
 export interface PushedReferrer {
-  /** `null` leaves the field out: the media type of the config says what it is. */
+  /** `null` omits the field, so that the config's media type identifies the artifact. */
   artifactType: string | null
   layers: readonly PushedLayer[]
   annotations?: Record<string, string>
@@ -35,7 +35,7 @@ export const OCI_MANIFEST = 'application/vnd.oci.image.manifest.v1+json'
 export const OCI_INDEX = 'application/vnd.oci.image.index.v1+json'
 const OCI_EMPTY = { mediaType: 'application/vnd.oci.empty.v1+json', bytes: Buffer.from('{}') }
 
-/** The descriptor of the bytes as they were pushed. Uploads in one request after asking where to (distribution spec, pushing blobs). */
+/** Pushes a blob with a POST and a single PUT (OCI distribution spec, pushing blobs). */
 export async function pushBlob(
   target: PushTarget,
   bytes: Uint8Array,
@@ -55,8 +55,8 @@ export async function pushBlob(
 }
 
 /**
- * The descriptor of a manifest or index as it was pushed, under the tag when one is given, else by digest. Bytes go out
- * as they are; an object is serialised once.
+ * Pushes a manifest or index, by tag if one is given and else by digest. Bytes are sent unchanged;
+ * an object is serialised once.
  */
 export async function pushManifest(
   target: PushTarget,
@@ -67,9 +67,10 @@ export async function pushManifest(
 }
 
 /**
- * The descriptor of an artifact manifest whose `subject` is the given image. Where the registry does not answer with
- * `OCI-Subject` it has no referrers API, and the fallback tag `sha256-<hex>` is maintained (distribution spec, pushing
- * manifests with subject): read, added to, written, so push the referrers of one image one after the other.
+ * Pushes an artifact whose `subject` is the given image. A registry that does not return
+ * `OCI-Subject` lacks the referrers API, so the fallback tag `sha256-<hex>` is updated (OCI
+ * distribution spec, pushing manifests with subject). That update is not atomic: push one image's
+ * referrers sequentially.
  */
 export async function pushReferrer(
   target: PushTarget,
@@ -98,7 +99,7 @@ export async function pushReferrer(
   return descriptor
 }
 
-/** The descriptor of a layer as it was pushed, with its annotations. */
+/** Pushes a layer and returns its descriptor, with annotations. */
 export async function pushLayer(target: PushTarget, layer: PushedLayer): Promise<Descriptor> {
   const descriptor = await pushBlob(target, layer.bytes, layer.mediaType)
   return layer.annotations === undefined
@@ -106,7 +107,7 @@ export async function pushLayer(target: PushTarget, layer: PushedLayer): Promise
     : { ...descriptor, annotations: layer.annotations }
 }
 
-/** The descriptor of bytes nobody has pushed yet. */
+/** Computes the descriptor of these bytes without pushing them. */
 export function describe(bytes: Uint8Array, mediaType: string): Descriptor {
   const digest = `sha256:${createHash('sha256').update(bytes).digest('hex')}`
   return { mediaType, digest, size: bytes.length }
@@ -141,7 +142,7 @@ async function addToFallbackIndex(
   await pushManifest(target, { schemaVersion: 2, mediaType: OCI_INDEX, manifests }, { tag })
 }
 
-/** What this file itself wrote under the fallback tag. */
+/** The index that `addToFallbackIndex` writes. */
 interface IndexBody {
   manifests: Descriptor[]
 }

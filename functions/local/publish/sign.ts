@@ -32,10 +32,10 @@ import type { Signer } from './signer.ts'
  */
 export type SignatureLayout = 'tag' | 'dsse' | 'message' | 'oci11'
 
-/** What is signed. */
+/** The image to sign. */
 export interface SignedImage {
   descriptor: Descriptor
-  /** What the payload calls the image, such as `registry.example.com/shop/api`. Nobody checks it. */
+  /** The payload's `docker-reference`, such as `registry.example.com/shop/api`. Not verified. */
   reference: string
   /** The manifest's bytes; a message signature is over them. */
   manifest?: Uint8Array
@@ -47,8 +47,8 @@ export interface SignedImage {
 export type BundleVersion = '0.1' | '0.2' | '0.3'
 
 /**
- * The descriptors of the manifests that hold the signatures, after signing an image the way cosign does and pushing
- * the result: one `.sig` manifest for all signers, or one referrer each.
+ * Signs an image as cosign does, and returns the descriptors of the pushed manifests: one `.sig`
+ * manifest for all signers, or one referrer each.
  */
 export async function signImage(
   target: PushTarget,
@@ -62,7 +62,8 @@ export async function signImage(
     return [await pushSignatureTag(target, image.descriptor.digest, layers, tagPrefix)]
   }
   const pushed: Descriptor[] = []
-  // One after the other: a registry without the referrers API keeps them in an index that is read and rewritten.
+  // Sequential, because the fallback index of a registry without the referrers API is read and
+  // rewritten.
   for (const signer of signers) {
     const referrer = await referrerOf(image, signer, layout)
     pushed.push(await pushReferrer(target, image.descriptor, referrer))
@@ -85,7 +86,7 @@ async function referrerOf(
   }
 }
 
-/** What is attested: an in-toto statement about the image, and where it goes. */
+/** The content and storage layout of an in-toto attestation. */
 export interface Attested {
   predicateType: string
   predicate: unknown
@@ -96,8 +97,8 @@ export interface Attested {
 }
 
 /**
- * The descriptor of the manifest that holds the attestation, after signing it the way cosign does and pushing it. Under the tag it takes
- * the place of what was there: `pushAttestationTag` takes several.
+ * Signs and pushes an attestation as cosign does, and returns its manifest's descriptor. The `tag`
+ * layout overwrites earlier attestations; use `pushAttestationTag` for several.
  */
 export async function attest(
   target: PushTarget,
@@ -114,7 +115,7 @@ export async function attest(
   return pushReferrer(target, image.descriptor, referrer)
 }
 
-/** One attestation of the tag scheme: the envelope as a layer, whose annotation of a signature is empty. */
+/** An attestation in the tag layout: a DSSE envelope layer with an empty signature annotation. */
 export async function attestationLayer(
   image: SignedImage,
   signer: Signer,
@@ -129,7 +130,7 @@ export async function attestationLayer(
     annotations: {
       [SIGNATURE_ANNOTATION]: '',
       predicateType: attested.predicateType,
-      // Over the envelope here, over the signature in a bundle (specs/signatures.md 1.2).
+      // In this layout cosign timestamps the envelope; in a Sigstore bundle, the signature.
       ...layerAnnotations(signer, { signature, message, payload, stamped: bytes }),
     },
   }
@@ -148,7 +149,7 @@ function attestationOf(
   }
 }
 
-/** The descriptor of a `.sig` manifest with these layers, as it was pushed. */
+/** Pushes a `.sig` manifest with these layers. */
 export async function pushSignatureTag(
   target: PushTarget,
   digest: string,
@@ -158,7 +159,7 @@ export async function pushSignatureTag(
   return pushLayers(target, signatureTag(digest, tagPrefix), layers)
 }
 
-/** The descriptor of an `.att` manifest with these layers, as it was pushed. */
+/** Pushes an `.att` manifest with these layers. */
 export async function pushAttestationTag(
   target: PushTarget,
   digest: string,
@@ -225,7 +226,7 @@ export function signStatement(digest: string, annotations?: Record<string, strin
   }
 }
 
-/** A bundle with a signed statement about the image. */
+/** A Sigstore bundle with a signed statement about the image. */
 export async function dsseBundle(
   { descriptor, annotations }: SignedImage,
   signer: Signer,
@@ -235,7 +236,7 @@ export async function dsseBundle(
   return envelopeBundle(statement, signer, IN_TOTO, version)
 }
 
-/** A bundle with this payload in a DSSE envelope. */
+/** A Sigstore bundle with this payload in a DSSE envelope. */
 export async function envelopeBundle(
   payload: Uint8Array,
   signer: Signer,
@@ -262,7 +263,7 @@ async function envelopeOf(payload: Uint8Array, signer: Signer, payloadType = IN_
   return { envelope, message, signature }
 }
 
-/** A bundle with a signature over the image's manifest. */
+/** A Sigstore bundle with a signature over the image's manifest. */
 export async function messageBundle(
   image: SignedImage,
   signer: Signer,
@@ -286,7 +287,7 @@ export async function messageBundle(
   }
 }
 
-/** The artifact that carries a bundle, to be pushed as a referrer of the image. */
+/** The artifact that carries a Sigstore bundle, to be pushed as a referrer of the image. */
 export function bundleReferrer(
   bundle: object,
   content: 'dsse' | 'message',

@@ -2,14 +2,13 @@ import { createHash, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import type { Document, LogSubmission } from '../sigstore/log.ts'
 
-/** Whatever can sign like cosign: ECDSA in DER, RSA PKCS#1 v1.5, Ed25519. */
+/** Produces signatures in cosign's formats: ECDSA in DER, RSA PKCS#1 v1.5, Ed25519. */
 export interface Signer {
-  /** base64 SHA-256 of the public key, what cosign puts into a bundle as its hint. */
+  /** Base64 SHA-256 of the public key, which cosign uses as the key hint of a Sigstore bundle. */
   readonly hint: string
   readonly publicKey: KeyObject
-  /** What messages are hashed with. */
   readonly hash: HashAlgorithm
-  /** What goes with its signatures; nothing unless given. */
+  /** Verification material to attach to its signatures. */
   readonly evidence?: EvidenceSource
   sign(message: Uint8Array): Promise<Uint8Array>
 }
@@ -77,11 +76,11 @@ function hintOf(spki: Uint8Array): string {
   return createHash('sha256').update(spki).digest('base64')
 }
 
-/** What goes with a signature so that those who do not hold the key may trust it. */
+/** Supplies a signature's verification material: certificates, log entry and timestamp. */
 export interface EvidenceSource {
-  /** DER: the signer's certificate first, then those above it. */
+  /** The DER certificate chain, leaf first. */
   certificates?: readonly Uint8Array[]
-  /** The log's entry about a signature. */
+  /** Creates the transparency log entry for a signature. */
   entry?: (about: LogSubmission, content: 'message' | 'dsse') => Document
   /** An RFC 3161 response over the bytes. */
   timestamp?: (bytes: Uint8Array) => Uint8Array

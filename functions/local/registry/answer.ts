@@ -9,7 +9,7 @@ export interface RegistryReply {
   body: Buffer
 }
 
-/** Sends the reply as the fault wants it: late, cut, endless, elsewhere; or as it is. */
+/** Sends the reply, applying the injected fault if there is one. */
 export function answer(
   response: ServerResponse,
   method: string,
@@ -64,7 +64,7 @@ function withType(reply: RegistryReply, mediaType: string): RegistryReply {
   return { ...reply, headers: { ...reply.headers, 'content-type': mediaType } }
 }
 
-/** As long as the right content and nearly the same: JSON stays JSON, and the digest header lies. */
+/** Changes one byte, so that the length and JSON syntax stay valid but the digest does not. */
 function withOtherBytes(reply: RegistryReply): RegistryReply {
   const body = Buffer.from(reply.body)
   const at = body.lastIndexOf('"size":')

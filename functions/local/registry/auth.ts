@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 
-/** How an embedded registry asks for a login. */
+/** The authentication that a local registry requires. */
 export type RegistryAuth =
   | { kind: 'basic'; username: string; password: string }
   | {
@@ -15,7 +15,7 @@ export type RegistryAuth =
       anonymousPull?: boolean
       /** Realm of the challenge, when it is not this registry's own `/token`. */
       realm?: string
-      /** Seconds told to the client; left out of the answer when undefined. */
+      /** The token response's `expires_in`, seconds; omitted if undefined. */
       expiresIn?: number
     }
 
@@ -38,7 +38,7 @@ export class RegistryGate {
     this.#ownRealm = ownRealm
   }
 
-  /** Makes every token given out so far worthless. */
+  /** Invalidates all tokens issued so far. */
   revokeTokens(): void {
     this.#tokens.clear()
   }

@@ -1,4 +1,4 @@
-/** What an embedded registry can be told to do wrong. */
+/** A fault that can be injected into a local registry. */
 export type RegistryFault =
   /** The connection is cut without an answer. */
   | { kind: 'down' }
@@ -19,10 +19,10 @@ export type RegistryFault =
   | { kind: 'status'; status: number; headers?: Record<string, string>; body?: string }
   /** The right content under another content type. */
   | { kind: 'media-type'; mediaType: string }
-  /** A tag that means the next of these digests each time it is asked for, the last one from then on. */
+  /** A tag that resolves to the next of these digests on each request, and stays on the last. */
   | { kind: 'moving-tag'; digests: readonly string[] }
 
-/** Where and how often a fault strikes: every request until removed, unless said otherwise. */
+/** Which requests a fault affects, and how many; by default all until it is removed. */
 export interface FaultScope {
   /** Tested against `GET /v2/app/manifests/latest`, `GET /token`. */
   on?: RegExp
@@ -38,7 +38,7 @@ export class RegistryFaults {
     struck: number
   }[] = []
 
-  /** Adds a fault and returns what removes it. Of several that match, the one added first strikes. */
+  /** Adds a fault and returns a function that removes it. The earliest matching fault wins. */
   add(fault: RegistryFault, scope: FaultScope = {}): () => void {
     const rule = { fault, on: scope.on, left: scope.times ?? Number.POSITIVE_INFINITY, struck: 0 }
     this.#rules.push(rule)
@@ -51,7 +51,7 @@ export class RegistryFaults {
     this.#rules.length = 0
   }
 
-  /** The fault that strikes this request, counted; or undefined. */
+  /** The fault for this request, if any. Uses up one of its `times`. */
   strike(request: string): RegistryFault | undefined {
     const rule = this.#rules.find(
       ({ on, left }) => left > 0 && (on === undefined || on.test(request)),

@@ -4,7 +4,7 @@ import type { RegistryGate } from './auth.ts'
 import type { RegistryFault } from './faults.ts'
 import { StoredRepository, subjectOf } from './store.ts'
 
-/** A request, read to its end. */
+/** A request with its body buffered. */
 export interface RegistryCall {
   method: string
   pathname: string
@@ -13,7 +13,7 @@ export interface RegistryCall {
   body: Buffer
 }
 
-/** What the routes work on. */
+/** The registry state and options that the routes use. */
 export interface RegistrySettings {
   gate: RegistryGate
   repositories: Map<string, StoredRepository>

@@ -29,10 +29,10 @@ export interface LocalRegistry {
   /** `http://127.0.0.1:<port>`. */
   readonly url: string
   readonly faults: RegistryFaults
-  /** Every request so far, in order of arrival, also those a fault struck. Empty it to count anew. */
+  /** All requests in order of arrival, including faulted ones. Clear it to restart counting. */
   readonly requests: RecordedRequest[]
   readonly repositories: Map<string, StoredRepository>
-  /** Makes every token given out so far worthless. */
+  /** Invalidates all tokens issued so far. */
   revokeTokens(): void
   close(): Promise<void>
 }
@@ -49,7 +49,7 @@ export interface LocalRegistryOptions {
   port?: number
 }
 
-/** A registry that listens, or a rejection when its port is taken. */
+/** Starts a local registry. Rejects if its port is taken. */
 export async function startRegistry(options: LocalRegistryOptions = {}): Promise<LocalRegistry> {
   const faults = new RegistryFaults()
   const requests: RecordedRequest[] = []

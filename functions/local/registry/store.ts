@@ -20,7 +20,7 @@ export class StoredRepository {
     return this.manifests.get(this.tags.get(reference) ?? reference)
   }
 
-  /** Keeps a manifest; a reference that is not its digest becomes a tag. Undefined when it is another digest. */
+  /** Stores a manifest, and tags it if `reference` is a tag. Undefined on a digest mismatch. */
   putManifest(reference: string, mediaType: string, bytes: Buffer): StoredManifest | undefined {
     const digest = digestOf(bytes)
     if (reference.includes(':') && reference !== digest) return undefined
@@ -36,7 +36,7 @@ export class StoredRepository {
     return id
   }
 
-  /** The length of an upload with this chunk added, or undefined when there is no such upload. */
+  /** Appends a chunk and returns the upload's new length; undefined for an unknown upload. */
   append(id: string, chunk: Buffer): number | undefined {
     const before = this.#uploads.get(id)
     if (before === undefined) return undefined
@@ -45,7 +45,7 @@ export class StoredRepository {
     return bytes.length
   }
 
-  /** True when the upload hashes to the digest, and is a blob from now on. */
+  /** Commits an upload as a blob. False if it is unknown or does not match the digest. */
   finishUpload(id: string, digest: string): boolean {
     const bytes = this.#uploads.get(id)
     if (bytes === undefined || digestOf(bytes) !== digest) return false
@@ -79,7 +79,7 @@ function jsonOf(manifest: StoredManifest): ManifestBody | undefined {
     // Only fields a pusher set are read; this server serves tests and the demo.
     return JSON.parse(manifest.bytes.toString('utf8')) as ManifestBody
   } catch {
-    // A registry keeps what it is given: bytes that are no JSON have no subject.
+    // Manifests are stored unvalidated; one that is not JSON has no subject.
     return undefined
   }
 }

@@ -11,11 +11,11 @@ import { digestOf, newPair, type Pair, pairOf, signWith, spkiOf } from './keys.t
 import { type Document, type EntryOptions, type LogSubmission, logEntry } from './log.ts'
 import { timestampResponse } from './timestamp.ts'
 
-/** Who the certificate says signed, unless told otherwise. */
+/** The default OIDC issuer and subject of signing certificates. */
 export const ISSUER = 'https://issuer.example.com'
 export const SUBJECT = 'https://ci.example.com/shop/api/release.yml@refs/heads/main'
 
-/** What is signed, unless told otherwise. */
+/** The default artifact to sign. */
 export const ARTIFACT = utf8('an artifact')
 
 const HOUR = 3600
@@ -23,7 +23,7 @@ const CA_NAME = 'Example CA'
 const TSA_NAME = 'Example TSA CA'
 const TSA_SERIAL = 7
 
-/** What may differ between bundles. */
+/** Overrides for a generated Sigstore bundle. */
 export interface SigstoreBundleOptions extends EntryOptions {
   leaf?: LeafOptions
   /** Signs with a plain key instead of a certificate. */
@@ -39,14 +39,14 @@ export interface SigstoreBundleOptions extends EntryOptions {
   statement?: Document
   /** Seconds. */
   timestamps?: number[]
-  /** What timestamps are over, instead of the signature. */
+  /** The bytes to timestamp instead of the signature. */
   stamped?: Uint8Array
   mediaType?: string
 }
 
 /**
- * A whole Sigstore of its own, minted in memory: certificate authority, certificate log, transparency logs of both generations and
- * timestamp authority, with what each of them signs. Whatever a bundle says wrong is said with real signatures.
+ * An in-memory Sigstore: certificate authority, CT log, Rekor v1 and v2, and timestamp authority.
+ * Even deliberately invalid Sigstore bundles carry real signatures.
  */
 export class LocalSigstore {
   readonly ca = newPair()
@@ -58,7 +58,7 @@ export class LocalSigstore {
   readonly tsa = newPair()
   readonly caCertificate: Uint8Array
   readonly tsaRoot: Uint8Array
-  /** Seconds: when everything here is signed. */
+  /** The default signing time, epoch seconds. */
   readonly signedAt: number
 
   constructor(signedAt: number) {
@@ -110,7 +110,7 @@ export class LocalSigstore {
     }
   }
 
-  /** A signer's certificate, for minutes. */
+  /** Issues a signing certificate, by default valid for ten minutes. */
   leaf(key: Pair, options: LeafOptions = {}): Uint8Array {
     const issuer = {
       name: CA_NAME,
@@ -130,7 +130,7 @@ export class LocalSigstore {
     return timestampResponse(bytes, at, { key: this.tsa, issuer: TSA_NAME, serial: TSA_SERIAL })
   }
 
-  /** A bundle, as a document of one's own. */
+  /** Creates a Sigstore bundle as JSON that the caller may modify. */
   bundle(options: SigstoreBundleOptions = {}): Document {
     const { content = 'message', rekor = 'v1', hash = 'sha256' } = options
     const { artifact = ARTIFACT, signer = newPair() } = options
@@ -161,7 +161,7 @@ export class LocalSigstore {
     }
   }
 
-  /** The log entry about a signature, with promise and proof. */
+  /** The Rekor entry for a signature, with inclusion promise and proof. */
   entry(about: LogSubmission, options: SigstoreBundleOptions): Document {
     const isV2 = options.rekor === 'v2'
     const v1 = options.rekor === 'unknown' ? this.unknownLog : this.rekor

@@ -29,7 +29,7 @@ export const usageOf = (...names: readonly (keyof typeof USAGES)[]) =>
 const BASIC_CA = extension('2.5.29.19', der.sequence(der.boolean(true)), true)
 const CA_EXTENSIONS = [BASIC_CA, extension('2.5.29.15', der.bits(Uint8Array.of(0x06), 1), true)]
 
-/** What a certificate says about whom and when; times are seconds. */
+/** The basic fields of a certificate; times are epoch seconds. */
 export interface CertificateFields {
   serial: number
   issuer: string
@@ -75,7 +75,7 @@ export function stampCertificate(
   return signed(toBeSigned(fields, extensions), issuer)
 }
 
-/** Names of a signer; `other` is Fulcio's own kind. */
+/** Subject alternative names; `other` is Fulcio's OtherName. */
 export interface Names {
   uri?: string[]
   email?: string[]
@@ -92,12 +92,12 @@ function generalNames({ uri = [], email = [], other = [] }: Names): Uint8Array {
   )
 }
 
-/** What may differ between the certificates of signers. */
+/** Overrides for a signing certificate. */
 export interface LeafOptions {
   names?: Names
-  /** Fulcio's second issuer extension; null leaves it out. */
+  /** Fulcio's OIDC issuer extension (V2); null omits it. */
   issuer?: string | null
-  /** Fulcio's first one. */
+  /** Fulcio's original OIDC issuer extension. */
   issuerV1?: string
   usages?: (keyof typeof USAGES)[]
   keyUsage?: number
@@ -110,7 +110,7 @@ export interface LeafOptions {
   sct?: 'none' | 'forged'
 }
 
-/** The extensions of a signer's certificate but for the certificate log's. */
+/** The extensions of a signing certificate, except the SCT list. */
 function leafExtensions(options: LeafOptions): Uint8Array[] {
   const { names = {}, issuer, issuerV1, usages = ['codeSigning'], keyUsage = 0x80 } = options
   return [
@@ -126,15 +126,15 @@ function leafExtensions(options: LeafOptions): Uint8Array[] {
   ]
 }
 
-/** Who issues a signer's certificate, and the log that has seen it. */
+/** The CA that issues a signing certificate, and the CT log that records it. */
 export interface LeafIssuer {
   name: string
   ca: Pair
-  /** Signs the certificate timestamp; undefined leaves it out. */
+  /** The key that signs the SCT; undefined omits the SCT. */
   ctLog: Pair | undefined
-  /** Named by the certificate timestamp, whoever signed it. */
+  /** The key whose log id the SCT claims, even if another key signed it. */
   ctLogKey: Pair
-  /** Seconds: when the log has seen it. */
+  /** The SCT's time, epoch seconds. */
   at: number
 }
 
@@ -159,7 +159,7 @@ export function leafCertificate(
   return signed(toBeSigned(fields, [...extensions, ...seen]), issuer.ca)
 }
 
-/** The extension that says the certificate log has seen the certificate without it (RFC 6962 section 3.3). */
+/** The SCT list extension for a precertificate (RFC 6962 section 3.3). */
 function timestampOf(
   precertificate: Uint8Array,
   ctLog: Pair,

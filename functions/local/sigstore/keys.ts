@@ -1,6 +1,6 @@
 import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 
-/** Keys and the few operations everybody in a local Sigstore does with them. */
+/** An asymmetric key pair. */
 export interface Pair {
   publicKey: KeyObject
   privateKey: KeyObject

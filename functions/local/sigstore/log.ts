@@ -2,12 +2,12 @@ import { concat, toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import { toPem } from '../pem.ts'
 import { digestOf, type Pair, signWith, spkiOf } from './keys.ts'
 
-/** Entries of the transparency logs of a local Sigstore, of both generations. */
+/** Rekor v1 and v2 entries of a local Sigstore. */
 
-/** JSON that is put together here, as a record that whoever asked for it may change. */
+/** Generated JSON that the caller may modify. */
 export type Document = Record<string, unknown>
 
-/** What a log entry is about. */
+/** The signature and related data that a log entry records. */
 export interface LogSubmission {
   signature: Uint8Array
   /** The signer's certificate; without one, its key is logged. */
@@ -19,7 +19,7 @@ export interface LogSubmission {
   hash: string
 }
 
-/** What may differ between entries. */
+/** Overrides for a log entry. */
 export interface EntryOptions {
   content?: 'message' | 'dsse'
   rekor?: 'v1' | 'v2' | 'unknown' | 'none'
@@ -27,7 +27,7 @@ export interface EntryOptions {
   kind?: string
   /** Seconds. */
   integratedTime?: number
-  /** Changes the entry's body before the log signs it: an entry that is really in the log, about something else. */
+  /** Edits the body before the log signs it, giving a genuine entry for different content. */
   changeBody?: (body: Document) => void
   promise?: boolean
   proof?: boolean
@@ -37,14 +37,17 @@ export interface EntryOptions {
   signatures?: (lines: string) => string
 }
 
-/** A log: its key, the name on its checkpoints, and its generation. */
+/** A Rekor log: its key, checkpoint origin and version. */
 export interface Log {
   key: Pair
   name: string
   isV2: boolean
 }
 
-/** A bundle's log entry about a signature, with promise and proof; v2 logs make no promises and tell no times. */
+/**
+ * A Sigstore bundle's log entry, with inclusion promise and proof. Rekor v2 entries have neither a
+ * promise nor an integrated time.
+ */
 export function logEntry(
   log: Log,
   about: LogSubmission,
@@ -76,7 +79,7 @@ function promiseOf(log: Log, body: string, integratedTime: number): Document {
   return { signedEntryTimestamp: toBase64(signWith(utf8(JSON.stringify(promised)), log.key)) }
 }
 
-/** The middle one of three leaves. */
+/** An inclusion proof for the middle leaf of a three-leaf Merkle tree. */
 function proofOf(log: Log, body: Uint8Array, options: EntryOptions): Document {
   const leaf = (bytes: Uint8Array) => digestOf(concat(Uint8Array.of(0), bytes))
   const node = (left: Uint8Array, right: Uint8Array) =>

@@ -3,14 +3,14 @@ import { utf8 } from '#shared/bytes.ts'
 import { ECDSA_SHA256, nameOf, SHA256 } from './certificate.ts'
 import { digestOf, type Pair, signWith } from './keys.ts'
 
-/** Who signs timestamps: its key, and how its certificate names issuer and serial. */
+/** A timestamp authority's key, with the issuer and serial number of its certificate. */
 export interface StampSigner {
   key: Pair
   issuer: string
   serial: number
 }
 
-/** An RFC 3161 response over the bytes, at that second. */
+/** An RFC 3161 timestamp response over the bytes; `at` is epoch seconds. */
 export function timestampResponse(bytes: Uint8Array, at: number, signer: StampSigner): Uint8Array {
   const infoType = der.oid('1.2.840.113549.1.9.16.1.4')
   const digits = `${new Date(at * 1000).toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`

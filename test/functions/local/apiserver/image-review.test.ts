@@ -12,7 +12,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
-/** ImagePolicyWebhook of the local API server (kubernetes-admission.md 9), against a backend that follows a script. */
+/** The local API server's review plugin (ImagePolicyWebhook), against a scripted backend. */
 
 let certificates: DevCertificates
 let server: https.Server
