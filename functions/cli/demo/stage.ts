@@ -160,9 +160,9 @@ function webhooksOf(functions: RunningFunctions, token: string, route: Submissio
     reinvocationPolicy: route.reinvocation ?? 'Never',
   }
   const validating: CalledWebhook = { ...common, name: VALIDATING, url: at('validate') }
-  const imagePolicy = { url: `${functions.imageReview}/v1/${cluster}/${token}/image-review` }
+  const reviewPlugin = { url: `${functions.imageReview}/v1/${cluster}/${token}/image-review` }
   return {
-    ...(route.imageReview ? { imagePolicy } : { validating }),
+    ...(route.imageReview ? { reviewPlugin } : { validating }),
     ...(route.mutating === false ? {} : { mutating }),
   }
 }

@@ -6,8 +6,8 @@ import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '../commo
 import { faultList } from '../common/output.ts'
 import { filesOf, type OutputFile, yamlOf } from './files.ts'
 import type { SetupOptions } from './options.ts'
-import { FLAVOURS, type Plan, planWebhooks } from './plan.ts'
-import { planText } from './text.ts'
+import { type ClusterSetup, FLAVOURS, setUpCluster } from './setup.ts'
+import { setupText } from './text.ts'
 import { TOKEN_VARIABLE } from './token.ts'
 import { differingFiles, staleFiles, writeFiles } from './write.ts'
 
@@ -96,8 +96,8 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
       `--server-folder ${serverFolder}: expected an absolute path, as API servers do`,
     )
   }
-  const plan = await planWebhooks(io, options, Date.now())
-  const files = filesOf(plan, serverFolder)
+  const setup = await setUpCluster(io, options, Date.now())
+  const files = filesOf(setup, serverFolder)
   if (out !== undefined && check) return compare(io, files, out)
   if (out !== undefined) {
     await writeFiles(out, files)
@@ -106,7 +106,7 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
     }
   }
   const format = options.output ?? (out === undefined ? 'yaml' : 'text')
-  print(io, format, { plan, files, out })
+  print(io, format, { setup, files, out })
   return 0
 }
 
@@ -123,23 +123,27 @@ async function compare(io: Io, files: readonly OutputFile[], out: string): Promi
 function print(
   io: Io,
   format: Format,
-  { plan, files, out }: { plan: Plan; files: readonly OutputFile[]; out: string | undefined },
+  {
+    setup,
+    files,
+    out,
+  }: { setup: ClusterSetup; files: readonly OutputFile[]; out: string | undefined },
 ): void {
   // Output meant for kubectl must omit the files that are not API objects.
   const printed =
-    plan.flavour === 'static' || plan.flavour === 'image-policy'
+    setup.flavour === 'static' || setup.flavour === 'image-policy'
       ? files
       : files.filter(({ name, isForServer }) => !isForServer && name !== 'kustomization.yaml')
   switch (format) {
     case 'text':
-      io.out(planText(io, plan, files, out))
+      io.out(setupText(io, setup, files, out))
       return
     case 'yaml':
-      io.err(aloud(plan, files, printed, out))
+      io.err(notesText(setup, files, printed, out))
       io.out(printed.map(yamlOf).join('---\n'))
       return
     case 'json': {
-      io.err(aloud(plan, files, printed, out))
+      io.err(notesText(setup, files, printed, out))
       const items = printed.flatMap(({ objects }) => objects)
       io.out(`${JSON.stringify({ apiVersion: 'v1', kind: 'List', items }, null, 2)}\n`)
       return
@@ -149,8 +153,8 @@ function print(
   }
 }
 
-function aloud(
-  { notes }: Plan,
+function notesText(
+  { notes }: ClusterSetup,
   files: readonly OutputFile[],
   printed: readonly OutputFile[],
   out: string | undefined,

@@ -3,7 +3,7 @@ import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/image-r
 import { admissionConfiguration, serverKubeconfig } from '#shared/webhook/server.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
-import type { Plan } from './plan.ts'
+import type { ClusterSetup } from './setup.ts'
 
 /** A generated YAML file. */
 export interface OutputFile {
@@ -39,24 +39,24 @@ const COMPANION_COMMENTS = [
 ]
 
 /** The files of a setup; deterministic. `folder` is their location on the API server's host. */
-export function filesOf(plan: Plan, folder: string): OutputFile[] {
-  return [...objectFiles(plan), ...serverFiles(plan, folder)]
+export function filesOf(setup: ClusterSetup, folder: string): OutputFile[] {
+  return [...objectFiles(setup), ...serverFiles(setup, folder)]
 }
 
-function objectFiles(plan: Plan): OutputFile[] {
-  if (plan.webhooks === undefined) return []
-  const { mutating, validating } = plan.webhooks
-  const isSecret = !plan.token.isPlaceholder
-  const comments = webhookComments(plan)
+function objectFiles(setup: ClusterSetup): OutputFile[] {
+  if (setup.webhooks === undefined) return []
+  const { mutating, validating } = setup.webhooks
+  const isSecret = !setup.token.isPlaceholder
+  const comments = webhookComments(setup)
   const objects = { isForServer: false, isSecret, comments }
   const companion = {
     isForServer: false,
     isSecret: false,
     comments: COMPANION_COMMENTS,
-    objects: plan.companion,
+    objects: setup.companion,
   }
-  const hasCompanion = plan.companion.length > 0
-  switch (plan.flavour) {
+  const hasCompanion = setup.companion.length > 0
+  switch (setup.flavour) {
     case 'url':
       return [
         { ...objects, name: 'webhooks.yaml', objects: [mutating, validating] },
@@ -91,7 +91,7 @@ function objectFiles(plan: Plan): OutputFile[] {
     case 'image-policy':
       return []
     default:
-      return unreachable(plan.flavour)
+      return unreachable(setup.flavour)
   }
 }
 
@@ -107,8 +107,8 @@ function kustomization(resources: string[]): OutputFile {
   }
 }
 
-function serverFiles(plan: Plan, folder: string): OutputFile[] {
-  const { target, credentials, flavour, companion, webhooks, imagePolicy } = plan
+function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
+  const { target, credentials, flavour, companion, webhooks, reviewPlugin } = setup
   const manifests = {
     mutating: 'mutating-webhooks',
     validating: 'validating-webhooks',
@@ -119,7 +119,7 @@ function serverFiles(plan: Plan, folder: string): OutputFile[] {
     folder,
     credentials: webhooks === undefined ? [] : credentials,
     ...(flavour === 'static' && { manifests }),
-    ...(imagePolicy && { imagePolicy: imagePolicy.policy }),
+    ...(reviewPlugin && { imagePolicy: reviewPlugin.config }),
   }
   const configuration = admissionConfiguration(options)
   const kubeconfig = serverKubeconfig(options)
@@ -134,7 +134,7 @@ function serverFiles(plan: Plan, folder: string): OutputFile[] {
             comments: [
               `Belongs into ${folder} on every machine with an API server, which is started with`,
               `--admission-control-config-file=${folder}/admission-configuration.yaml; merge it with the one that is there.`,
-              ...reviewPluginComments(plan),
+              ...reviewPluginComments(setup),
             ],
             objects: [configuration],
           },
@@ -149,20 +149,20 @@ function serverFiles(plan: Plan, folder: string): OutputFile[] {
             objects: [kubeconfig],
           },
         ]),
-    ...(imagePolicy === undefined ? [] : [reviewPluginKubeconfig(plan, imagePolicy)]),
+    ...(reviewPlugin === undefined ? [] : [reviewPluginKubeconfig(setup, reviewPlugin)]),
   ]
 }
 
-function reviewPluginComments({ imagePolicy }: Plan): string[] {
-  if (imagePolicy === undefined) return []
+function reviewPluginComments({ reviewPlugin }: ClusterSetup): string[] {
+  if (reviewPlugin === undefined) return []
   return [
     `${REVIEW_PLUGIN} is off until the API server is also started with it in --enable-admission-plugins.`,
-    ...imagePolicy.notes,
+    ...reviewPlugin.notes,
   ]
 }
 
 function reviewPluginKubeconfig(
-  { cluster, token, credentials, ca }: Plan,
+  { cluster, token, credentials, ca }: ClusterSetup,
   { kubeconfig }: ReviewPluginSetup,
 ): OutputFile {
   return {
@@ -183,7 +183,7 @@ function reviewPluginKubeconfig(
   }
 }
 
-function webhookComments({ cluster, token, notes }: Plan): string[] {
+function webhookComments({ cluster, token, notes }: ClusterSetup): string[] {
   return [
     `Image verification of cluster ${cluster.name}, written by \`countersign webhooks\`.`,
     token.isPlaceholder

@@ -17,7 +17,7 @@ import type { SetupOptions } from './options.ts'
 
 /** The configuration that makes the API server's review plugin send image reviews. */
 export interface ReviewPluginSetup {
-  policy: ReviewPluginConfig
+  config: ReviewPluginConfig
   /** Holds the token of the cluster. */
   kubeconfig: object
   /** Warnings for the operator: what is not reviewed, and what happens during an outage. */
@@ -78,15 +78,15 @@ export function setUpReviewPlugin(
     ...(allowTTLSeconds !== undefined && { allowTTLSeconds }),
     ...(denyTTLSeconds !== undefined && { denyTTLSeconds }),
   }
-  const policy = reviewPluginConfig(options)
-  const faults = reviewPluginFaults(policy, options.url).map(({ path, message }) => ({
+  const config = reviewPluginConfig(options)
+  const faults = reviewPluginFaults(config, options.url).map(({ path, message }) => ({
     path: `${REVIEW_PLUGIN} ${path}`,
     message,
   }))
   return {
-    policy,
+    config,
     kubeconfig: reviewPluginKubeconfig(options),
-    notes: [...notesOn(policy, cluster), ...pinningNotes(cluster, policies)],
+    notes: [...notesOn(config, cluster), ...pinningNotes(cluster, policies)],
     faults,
   }
 }
@@ -95,7 +95,7 @@ function notesOn({ allowTTL, denyTTL }: ReviewPluginConfig, { mode }: ClusterCon
   return [
     'asked about: images of Pods that are created or updated, and of ephemeral containers that are added, in every namespace, kube-system among them',
     'not asked about: Deployments and whatever else makes Pods, so that a bad image shows when its Pod is made; image volumes; and Pods whose images, annotations and namespace have an answer that is kept',
-    `an answer is kept ${keptText('yes', allowTTL)}, ${keptText('no', denyTTL)}: what a policy says later counts from then on`,
+    `an answer is kept ${ttlText('yes', allowTTL)}, ${ttlText('no', denyTTL)}: what a policy says later counts from then on`,
     'defaultAllow: false: while nobody answers, no Pod is admitted but those an answer is kept for; the way out is to start the API server without the plugin',
     ...(mode === 'audit'
       ? ['mode audit: every answer is yes, and goes on counting for as long as it is kept']
@@ -121,6 +121,6 @@ function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[
       ]
 }
 
-function keptText(answer: string, seconds: number): string {
+function ttlText(answer: string, seconds: number): string {
   return seconds < 0 ? `not at all for ${answer}` : `${seconds} s for ${answer}`
 }

@@ -12,6 +12,7 @@ export interface SetupOptions extends TokenSource {
   forceIgnore?: true
   safeSelectors: boolean
   companion?: true
+  /** `--image-policy`: also configure the review plugin. */
   imagePolicy?: true
   /** Where files of the API server will be on its machine. */
   serverFolder: string

@@ -4,39 +4,39 @@ import type { Io } from '../common/io.ts'
 import { faultList } from '../common/output.ts'
 import type { OutputFile } from './files.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
-import type { Plan } from './plan.ts'
+import type { ClusterSetup } from './setup.ts'
 
 /** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
-export function planText(
+export function setupText(
   io: Io,
-  plan: Plan,
+  setup: ClusterSetup,
   files: readonly OutputFile[],
   where: string | undefined,
 ): string {
   const { bold } = io.colors
-  const { mutating, validating } = plan.webhooks ?? {}
+  const { mutating, validating } = setup.webhooks ?? {}
   const wide = Math.max(0, ...files.map(({ name }) => name.length))
   const lines = files.map(({ name, isForServer, isSecret }) => {
     const use = isForServer ? 'for the API server' : 'kubectl apply'
     return `  ${name.padEnd(wide)}  ${use}${isSecret ? ', holds the token of the cluster' : ''}\n`
   })
   return [
-    `${bold(`cluster ${plan.cluster.name}`)}, ${plan.flavour}\n`,
+    `${bold(`cluster ${setup.cluster.name}`)}, ${setup.flavour}\n`,
     ...(mutating === undefined ? [] : [configurationText(io, mutating)]),
     ...(validating === undefined ? [] : [configurationText(io, validating)]),
-    ...plan.companion.map(({ kind, metadata }) => `${kind} ${metadata.name}\n`),
-    ...(plan.imagePolicy === undefined ? [] : [reviewPluginText(io, plan.imagePolicy)]),
-    plan.notes.length === 0 ? '' : `${bold('notes')}\n${faultList(plan.notes)}`,
+    ...setup.companion.map(({ kind, metadata }) => `${kind} ${metadata.name}\n`),
+    ...(setup.reviewPlugin === undefined ? [] : [reviewPluginText(io, setup.reviewPlugin)]),
+    setup.notes.length === 0 ? '' : `${bold('notes')}\n${faultList(setup.notes)}`,
     where === undefined ? '' : `${bold('files')} in ${where}\n${lines.join('')}`,
   ].join('')
 }
 
-function reviewPluginText(io: Io, { policy }: ReviewPluginSetup): string {
-  const { allowTTL, denyTTL, retryBackoff } = policy
-  const kept = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'nothing' : `${seconds} s`))
+function reviewPluginText(io: Io, { config }: ReviewPluginSetup): string {
+  const { allowTTL, denyTTL, retryBackoff } = config
+  const ttls = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'nothing' : `${seconds} s`))
   return [
     `${io.colors.bold(REVIEW_PLUGIN)}\n`,
-    `  keeps yes ${kept[0]} and no ${kept[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
+    `  keeps yes ${ttls[0]} and no ${ttls[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
     '    calls /image-review\n',
     '    about core: pods,pods/ephemeralcontainers (CREATE,UPDATE)\n',
   ].join('')

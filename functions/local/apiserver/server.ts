@@ -61,7 +61,7 @@ export interface ApiServerOptions {
   mutating?: CalledWebhook | undefined
   validating?: CalledWebhook | undefined
   /** ImagePolicyWebhook; off when absent. */
-  imagePolicy?: Omit<ReviewPluginOptions, 'ca' | 'now' | 'meter'> | undefined
+  reviewPlugin?: Omit<ReviewPluginOptions, 'ca' | 'now' | 'meter'> | undefined
   /** Epoch milliseconds, for `creationTimestamp`. */
   now: () => number
   /** Counters to read around every call, such as the requests a registry has received. */
@@ -82,16 +82,16 @@ export interface ApiServer {
  */
 export function createApiServer(options: ApiServerOptions): ApiServer {
   const client = createWebhookClient(options.ca)
-  const { ca, now, meter, imagePolicy } = options
+  const { ca, now, meter, reviewPlugin } = options
   // Created once, so that its cache is shared by all submissions.
-  const images =
-    imagePolicy && createReviewPlugin({ ...imagePolicy, ca, now, ...(meter && { meter }) })
+  const plugin =
+    reviewPlugin && createReviewPlugin({ ...reviewPlugin, ca, now, ...(meter && { meter }) })
   return {
     admit: (submission, { later = [] } = {}) =>
-      new Chain(options, { client, images }, submission).run(later),
+      new Chain(options, { client, plugin }, submission).run(later),
     close: () => {
       client.close()
-      images?.close()
+      plugin?.close()
     },
   }
 }
@@ -104,14 +104,14 @@ interface Refusal {
 /** The clients that all chains of one API server share. */
 interface Backends {
   client: WebhookClient
-  images: ReviewPlugin | undefined
+  plugin: ReviewPlugin | undefined
 }
 
 /** One submission on its way through the chain. */
 class Chain {
   readonly #options: ApiServerOptions
   readonly #client: WebhookClient
-  readonly #images: ReviewPlugin | undefined
+  readonly #plugin: ReviewPlugin | undefined
   readonly #submission: Submission
   readonly #calls: WebhookCall[] = []
   readonly #imageReviews: ReviewPluginCall[] = []
@@ -119,10 +119,10 @@ class Chain {
   readonly #audit: Record<string, string> = {}
   #object: JsonObject | null
 
-  constructor(options: ApiServerOptions, { client, images }: Backends, submission: Submission) {
+  constructor(options: ApiServerOptions, { client, plugin }: Backends, submission: Submission) {
     this.#options = options
     this.#client = client
-    this.#images = images
+    this.#plugin = plugin
     this.#submission = submission
     this.#object = submission.object && copyObject(submission.object)
   }
@@ -193,7 +193,7 @@ class Chain {
   /** Reviews the final object. In-tree plugins run before validating webhooks. */
   async #reviewImages(): Promise<Refusal | undefined> {
     const request = toAdmissionRequest(this.#submission, this.#object)
-    const reviewed = await this.#images?.review(request)
+    const reviewed = await this.#plugin?.review(request)
     if (reviewed === undefined) return undefined
     this.#imageReviews.push(reviewed.call)
     Object.assign(this.#audit, reviewed.auditAnnotations)

@@ -390,7 +390,7 @@ test('an API server that is started with these files gets answers from the funct
   const { kubeConfigFile: _, ...imagePolicy } = configuration.imagePolicy
   const ca = Buffer.from(authority, 'base64').toString()
   const now = () => Date.UTC(2030, 0, 2)
-  const apiServer = createApiServer({ ca, now, imagePolicy: { ...imagePolicy, url: server } })
+  const apiServer = createApiServer({ ca, now, reviewPlugin: { ...imagePolicy, url: server } })
   const admit = (image: string) =>
     apiServer.admit({
       operation: 'CREATE',

@@ -62,11 +62,11 @@ const saying = (status: object, more: object = {}): Script => ({
 })
 const YES = saying({ allowed: true })
 
-type Policy = NonNullable<Parameters<typeof createApiServer>[0]['imagePolicy']>
+type Policy = NonNullable<Parameters<typeof createApiServer>[0]['reviewPlugin']>
 
 function apiServer(policy: Partial<Policy> = {}): ApiServer {
-  const imagePolicy = { url, wait: async () => undefined, ...policy }
-  const made = createApiServer({ ca: certificates.ca, now: () => clock.now, imagePolicy })
+  const reviewPlugin = { url, wait: async () => undefined, ...policy }
+  const made = createApiServer({ ca: certificates.ca, now: () => clock.now, reviewPlugin })
   opened.push(made)
   return made
 }

@@ -30,7 +30,7 @@ import { minorOf, staticNotes } from './version.ts'
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
 
 /** The validated admission configuration of one cluster, before it is laid out as files. */
-export interface Plan {
+export interface ClusterSetup {
   cluster: ClusterConfig
   /** The URL or Service that the webhooks call. */
   target: WebhookTarget
@@ -39,7 +39,7 @@ export interface Plan {
   /** Absent if only the review plugin is configured. */
   webhooks?: Pick<GeneratedWebhooks, 'mutating' | 'validating'>
   companion: Companion['objects']
-  imagePolicy?: ReviewPluginSetup
+  reviewPlugin?: ReviewPluginSetup
   /** How the API server authenticates itself. */
   credentials: readonly CallerCredential[]
   ca?: CaBundle
@@ -51,30 +51,34 @@ export interface Plan {
  * Generates and validates a cluster's setup. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every
  * fault in the config, the policies and the generated objects. `now` is epoch milliseconds.
  */
-export async function planWebhooks(io: Io, options: SetupOptions, now: number): Promise<Plan> {
+export async function setUpCluster(
+  io: Io,
+  options: SetupOptions,
+  now: number,
+): Promise<ClusterSetup> {
   const { deployment } = await readDeployment(options.config)
   const { clusters } = deployment.config
   const cluster = clusterNamed(deployment.config, options.cluster, options.config)
   const refusals = new Refusals(cluster.name)
-  const asked = await askedFor(refusals, options, cluster, clusters.indexOf(cluster))
-  refusals.add(endFaults(cluster, clusters.indexOf(cluster), now))
+  const checked = await checkOptions(refusals, options, cluster, clusters.indexOf(cluster))
+  refusals.add(expiryFaults(cluster, clusters.indexOf(cluster), now))
   const token = await refusals.from(() => urlToken(io, options, cluster))
   const caPath = caFileOf(options, cluster)
   const ca = caPath === undefined ? undefined : await refusals.from(() => readCaBundle(caPath, now))
-  const given: Given = {
+  const inputs: SetupInputs = {
     options,
     cluster,
     endpoints: endpointsOf(endpointOf(deployment.config, cluster)),
     credentials: credentialsOf(cluster),
     policies: policiesFor(deployment, cluster),
     onMissing: deployment.config.outcomes.onMissing,
-    ...(asked?.minor !== undefined && { minor: asked.minor }),
+    ...(checked?.minor !== undefined && { minor: checked.minor }),
     ...(ca && { caBundle: ca.base64 }),
   }
-  const parts = asked && (await checkedParts(refusals, given, token))
+  const parts = checked && (await checkedParts(refusals, inputs, token))
   refusals.throwIfAny()
-  if (!asked || !token || !parts) throw new TypeError('refused without a reason')
-  const { target, webhooks, companion, imagePolicy } = parts
+  if (!checked || !token || !parts) throw new TypeError('refused without a reason')
+  const { target, webhooks, companion, reviewPlugin } = parts
   return {
     cluster,
     target,
@@ -82,10 +86,10 @@ export async function planWebhooks(io: Io, options: SetupOptions, now: number): 
     token,
     ...(webhooks && { webhooks }),
     companion: companion?.objects ?? [],
-    ...(imagePolicy && { imagePolicy }),
-    credentials: given.credentials,
+    ...(reviewPlugin && { reviewPlugin }),
+    credentials: inputs.credentials,
     ...(ca && { ca }),
-    notes: notesOn(given, parts, [...asked.notes, ...token.notes]),
+    notes: notesOn(inputs, parts, [...checked.notes, ...token.notes]),
   }
 }
 
@@ -93,21 +97,21 @@ export async function planWebhooks(io: Io, options: SetupOptions, now: number): 
  * Checks the options against the cluster. Returns the Kubernetes minor version and notes for the
  * operator, or undefined after recording a refusal.
  */
-async function askedFor(
+async function checkOptions(
   refusals: Refusals,
   options: SetupOptions,
   cluster: ClusterConfig,
   index: number,
 ): Promise<{ minor: number | undefined; notes: readonly string[] } | undefined> {
-  const asked = await refusals.from(() => {
+  const checked = await refusals.from(() => {
     const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
     return { minor, notes: options.flavour === 'static' ? staticNotes(options, minor) : [] }
   })
   if (wantsReviewPlugin(options)) refusals.add(reviewPluginRefusals(options, cluster, index))
-  return refusals.isEmpty ? asked : undefined
+  return refusals.isEmpty ? checked : undefined
 }
 
-function endFaults({ name, notAfter }: ClusterConfig, index: number, now: number): Fault[] {
+function expiryFaults({ name, notAfter }: ClusterConfig, index: number, now: number): Fault[] {
   if (notAfter === undefined || Date.parse(notAfter) > now) return []
   const message = `the functions know no cluster ${name} since ${notAfter}, so that webhooks with failurePolicy Fail would let nothing in: give it a later end, build and deploy`
   return [{ path: `clusters[${index}].notAfter`, message }]
@@ -118,7 +122,7 @@ function wantsReviewPlugin({ flavour, imagePolicy }: SetupOptions): boolean {
 }
 
 /** All inputs of generation except the token. */
-interface Given {
+interface SetupInputs {
   options: SetupOptions
   cluster: ClusterConfig
   endpoints: Endpoints
@@ -133,50 +137,52 @@ interface Parts {
   target: WebhookTarget
   webhooks: GeneratedWebhooks | undefined
   companion: Companion | undefined
-  imagePolicy: ReturnType<typeof setUpReviewPlugin> | undefined
+  reviewPlugin: ReturnType<typeof setUpReviewPlugin> | undefined
 }
 
 /** A well-formed dummy token to validate with, since the API server never sees the placeholder. */
-const STAND_IN = 'a'.repeat(32)
+const DUMMY_TOKEN = 'a'.repeat(32)
 
 async function checkedParts(
   refusals: Refusals,
-  given: Given,
+  inputs: SetupInputs,
   token: UrlToken | undefined,
 ): Promise<Parts | undefined> {
   const isKnown = token !== undefined && !token.isPlaceholder
-  const checked = await refusals.from(() => partsOf(given, isKnown ? token.text : STAND_IN))
+  const checked = await refusals.from(() => partsOf(inputs, isKnown ? token.text : DUMMY_TOKEN))
   if (checked === undefined) return undefined
-  const { webhooks, companion, imagePolicy } = checked
-  refusals.add([webhooks, companion, imagePolicy].flatMap((part) => part?.faults ?? []))
-  return token === undefined || isKnown ? checked : partsOf(given, token.text)
+  const { webhooks, companion, reviewPlugin } = checked
+  refusals.add([webhooks, companion, reviewPlugin].flatMap((part) => part?.faults ?? []))
+  return token === undefined || isKnown ? checked : partsOf(inputs, token.text)
 }
 
-async function partsOf(given: Given, token: string): Promise<Parts> {
-  const { options, cluster, endpoints, credentials, policies, onMissing, minor, caBundle } = given
+async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
+  const { options, cluster, endpoints, credentials, policies, onMissing, minor, caBundle } = inputs
   const ca = caBundle === undefined ? {} : { caBundle }
   const target = targetOf(options, endpoints, `/v1/${cluster.name}/${token}`)
-  const how = optionsFor(options, cluster, {
+  const webhookOptions = optionsFor(options, cluster, {
     target,
     onMissing,
     ...(minor !== undefined && { minor }),
     ...ca,
   })
   const webhooks =
-    options.flavour === 'image-policy' ? undefined : await generateWebhooks(policies, how)
+    options.flavour === 'image-policy'
+      ? undefined
+      : await generateWebhooks(policies, webhookOptions)
   const companion =
-    options.companion && webhooks && (await companionPolicies(webhooks.mutating, how))
+    options.companion && webhooks && (await companionPolicies(webhooks.mutating, webhookOptions))
   const folder = options.serverFolder
-  const imagePolicy = wantsReviewPlugin(options)
+  const reviewPlugin = wantsReviewPlugin(options)
     ? setUpReviewPlugin({ cluster, policies, endpoints, token, credentials, folder, ...ca })
     : undefined
-  return { target, webhooks, companion, imagePolicy }
+  return { target, webhooks, companion, reviewPlugin }
 }
 
 /** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
 function notesOn(
-  { options, cluster }: Given,
-  { webhooks, companion, imagePolicy }: Parts,
+  { options, cluster }: SetupInputs,
+  { webhooks, companion, reviewPlugin }: Parts,
   first: readonly string[],
 ): WebhookNote[] {
   const about = (messages: readonly string[], path = `cluster ${cluster.name}`) =>
@@ -186,7 +192,7 @@ function notesOn(
     ...(webhooks?.notes ?? []),
     ...(companion?.notes ?? []),
     ...(webhooks ? about(safetyNotes(options, cluster)) : []),
-    ...(imagePolicy ? about(reviewPluginNotes(options, imagePolicy), REVIEW_PLUGIN) : []),
+    ...(reviewPlugin ? about(reviewPluginNotes(options, reviewPlugin), REVIEW_PLUGIN) : []),
   ]
 }
 
