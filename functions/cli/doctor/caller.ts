@@ -1,9 +1,9 @@
 import { Agent, request } from 'node:https'
 import { performance } from 'node:perf_hooks'
-import type { Patient } from './types.ts'
+import type { ProbeTarget } from './types.ts'
 
 /** An HTTP response and its latency. */
-export interface Answered {
+export interface TimedResponse {
   status: number
   text: string
   httpVersion: string
@@ -19,12 +19,12 @@ const TIMEOUT_MS = 35_000
 
 /** An HTTPS client that behaves like the API server's: keep-alive and certificate verification. */
 export class Caller {
-  readonly #patient: Patient
+  readonly #target: ProbeTarget
   readonly #agent: Agent
 
-  constructor(patient: Patient) {
-    const { ca, client } = patient
-    this.#patient = patient
+  constructor(target: ProbeTarget) {
+    const { ca, client } = target
+    this.#target = target
     this.#agent = new Agent({
       keepAlive: true,
       ALPNProtocols: ['http/1.1'],
@@ -33,11 +33,11 @@ export class Caller {
     })
   }
 
-  get(url: string): Promise<Answered> {
+  get(url: string): Promise<TimedResponse> {
     return this.#send(url, 'GET')
   }
 
-  post(url: string, body: string): Promise<Answered> {
+  post(url: string, body: string): Promise<TimedResponse> {
     return this.#send(url, 'POST', body)
   }
 
@@ -45,8 +45,8 @@ export class Caller {
     this.#agent.destroy()
   }
 
-  #send(url: string, method: 'GET' | 'POST', body?: string): Promise<Answered> {
-    const { bearer, signal } = this.#patient
+  #send(url: string, method: 'GET' | 'POST', body?: string): Promise<TimedResponse> {
+    const { bearer, signal } = this.#target
     const started = performance.now()
     const headers = {
       accept: 'application/json, */*',

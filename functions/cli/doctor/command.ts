@@ -16,7 +16,7 @@ import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
 import { readApplied } from './applied.ts'
 import { examine } from './examine.ts'
 import { doctorText } from './text.ts'
-import type { ClientIdentity, Patient } from './types.ts'
+import type { ClientIdentity, ProbeTarget } from './types.ts'
 
 interface DoctorOptions {
   cluster: string
@@ -60,19 +60,19 @@ const DOCTOR_IMAGE = 'registry.example.com/countersign/doctor:1'
 const MAX_CALLS = 100
 
 async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
-  const { patient, endpoint } = await toPatient(io, options)
-  const checks = await examine(patient, options.image)
-  const { name } = patient.cluster
-  const data = { cluster: name, endpoint, checks }
-  print(io, options.output, data, () => doctorText(io, name, checks))
-  return checks.some(({ status }) => status === 'fail') ? 1 : 0
+  const { target, endpoint } = await toProbeTarget(io, options)
+  const diagnoses = await examine(target, options.image)
+  const { name } = target.cluster
+  const data = { cluster: name, endpoint, checks: diagnoses }
+  print(io, options.output, data, () => doctorText(io, name, diagnoses))
+  return diagnoses.some(({ status }) => status === 'fail') ? 1 : 0
 }
 
 /** Resolves the options to what is probed, and also returns the endpoint as it was given. */
-async function toPatient(
+async function toProbeTarget(
   io: Io,
   options: DoctorOptions,
-): Promise<{ patient: Patient; endpoint: Config['endpoint'] }> {
+): Promise<{ target: ProbeTarget; endpoint: Config['endpoint'] }> {
   const calls = Number(options.calls)
   if (!Number.isInteger(calls) || calls < 1 || calls > MAX_CALLS) {
     throw refusal(`--calls: expected a number from 1 to ${MAX_CALLS}`)
@@ -92,7 +92,7 @@ async function toPatient(
   const client = await clientOf(options)
   const endpoint = options.endpoint ?? endpointOf(config, cluster)
   const { policySet, names } = policiesOf(deployment, cluster, nodeHash)
-  const patient = {
+  const target = {
     cluster,
     endpoints: endpointsOf(endpoint),
     token: encodeURIComponent(token),
@@ -109,7 +109,7 @@ async function toPatient(
     now: Date.now,
     signal: io.signal,
   }
-  return { patient, endpoint }
+  return { target, endpoint }
 }
 
 async function pemOf(file: string): Promise<string> {

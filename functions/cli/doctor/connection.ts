@@ -4,7 +4,7 @@ import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits.ts'
 import { urlFaults } from '#shared/webhook/client-config.ts'
 import { type Door, routeUrl } from './doors.ts'
-import { type Diagnosis, fail, ok, type Patient, warn } from './types.ts'
+import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
 const DAY_MS = 86_400_000
 /** Automatic renewal would have replaced a certificate with fewer days left than this. */
@@ -12,13 +12,13 @@ const ENDS_SOON_DAYS = 14
 const CONNECT_TIMEOUT_MS = 10_000
 
 /** Checks the URLs against the API server's validation rules and the length limit. */
-export function checkUrl(patient: Patient, door: Door): Diagnosis {
-  const urls = door.routes.map((route) => routeUrl(patient, door, route))
+export function checkUrl(target: ProbeTarget, door: Door): Diagnosis {
+  const urls = door.routes.map((route) => routeUrl(target, door, route))
   const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['no URL that can be called']
   const faults = [...new Set([...urls.flatMap(urlFaults), ...unusable])]
   if (faults.length > 0) {
     const fix = 'set endpoint in the config to https://host[:port][/path]'
-    return fail('url', faults.join('; ').replaceAll(patient.token, '<token>'), fix)
+    return fail('url', faults.join('; ').replaceAll(target.token, '<token>'), fix)
   }
   const longest = Math.max(...urls.map(({ length }) => length))
   if (longest > MAX_WEBHOOK_URL_CHARS) {
@@ -27,7 +27,7 @@ export function checkUrl(patient: Patient, door: Door): Diagnosis {
   }
   const isForWebhooks = door.routes.some((route) => route !== 'image-review')
   const below = isForWebhooks ? 'ivpol/…' : 'image-review'
-  return ok('url', `${door.url}/v1/${patient.cluster.name}/<token>/${below}`)
+  return ok('url', `${door.url}/v1/${target.cluster.name}/<token>/${below}`)
 }
 
 /** Checks that the host resolves, and warns about loopback and private addresses. */
@@ -54,8 +54,8 @@ export async function checkDns({ url }: Door): Promise<Diagnosis> {
 }
 
 /** Checks a TLS handshake like the API server's: HTTP/1.1 only, SNI, public CAs or the caBundle. */
-export async function checkTls(patient: Patient, { url }: Door): Promise<Diagnosis[]> {
-  const socket = await handshake(patient, url)
+export async function checkTls(target: ProbeTarget, { url }: Door): Promise<Diagnosis[]> {
+  const socket = await handshake(target, url)
   if (socket instanceof Error) return [refusedHandshake(socket)]
   try {
     const certificate = socket.getPeerCertificate()
@@ -64,8 +64,8 @@ export async function checkTls(patient: Patient, { url }: Door): Promise<Diagnos
     const reason: unknown = socket.authorized ? undefined : socket.authorizationError
     return [
       reason === undefined
-        ? trusted(certificate, protocol, patient.now())
-        : distrusted(reason, certificate, { url, ca: patient.ca }),
+        ? trusted(certificate, protocol, target.now())
+        : distrusted(reason, certificate, { url, ca: target.ca }),
       socket.alpnProtocol === 'http/1.1' || socket.alpnProtocol === false
         ? ok('http', 'HTTP/1.1')
         : fail('http', `speaks ${socket.alpnProtocol}`, 'API servers speak HTTP/1.1 to webhooks'),
@@ -75,7 +75,7 @@ export async function checkTls(patient: Patient, { url }: Door): Promise<Diagnos
   }
 }
 
-function handshake({ ca, client, signal }: Patient, url: string): Promise<TLSSocket | Error> {
+function handshake({ ca, client, signal }: ProbeTarget, url: string): Promise<TLSSocket | Error> {
   const host = hostOf(url)
   return new Promise((resolve) => {
     const socket = connect({

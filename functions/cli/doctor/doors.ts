@@ -1,5 +1,5 @@
 import type { EndpointName } from '#functions/deployment/endpoints.ts'
-import type { NamedPolicies, Patient } from './types.ts'
+import type { NamedPolicies, ProbeTarget } from './types.ts'
 
 /** One base URL of the endpoint, and the routes served there. */
 export interface Door {
@@ -18,7 +18,7 @@ const ROUTES: readonly (readonly [Route, EndpointName])[] = [
 ]
 
 /** The distinct base URLs that this cluster calls: one for all functions, or one for each. */
-export function doorsOf({ endpoints, cluster }: Patient): Door[] {
+export function doorsOf({ endpoints, cluster }: ProbeTarget): Door[] {
   const byUrl = new Map<string, Route[]>()
   for (const [route, name] of ROUTES) {
     const url = endpoints[name]
@@ -30,7 +30,7 @@ export function doorsOf({ endpoints, cluster }: Patient): Door[] {
 
 /** The full URL of a route. Its path contains the token. */
 export function routeUrl(
-  { cluster, token }: Pick<Patient, 'cluster' | 'token'>,
+  { cluster, token }: Pick<ProbeTarget, 'cluster' | 'token'>,
   { url }: Pick<Door, 'url'>,
   route: Route,
   { scope, names }: NamedPolicies = { scope: 'ivpol', names: [] },

@@ -1,5 +1,5 @@
 import type { Door } from './doors.ts'
-import { type Diagnosis, type Patient, skip } from './types.ts'
+import { type Diagnosis, type ProbeTarget, skip } from './types.ts'
 
 /** How managed control planes restrict outbound webhook calls. */
 const MANAGED = [
@@ -9,7 +9,7 @@ const MANAGED = [
 ]
 
 /** Advice on control plane egress. Always `skip`: it cannot be tested from outside the cluster. */
-export function checkEgress({ cluster }: Patient, doors: readonly Door[]): Diagnosis {
+export function checkEgress({ cluster }: ProbeTarget, doors: readonly Door[]): Diagnosis {
   const hosts = [...new Set(doors.map(({ url }) => new URL(url).host))].join(' and ')
   const from = cluster.cidrs === undefined ? '' : ', and from an address that cidrs lists'
   const found = `not seen from here: whether the control plane may call ${hosts}${from}`

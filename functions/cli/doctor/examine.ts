@@ -1,13 +1,13 @@
 import { newToken } from '../common/token.ts'
-import { type Answered, Caller } from './caller.ts'
+import { Caller, type TimedResponse } from './caller.ts'
 import { checkDns, checkTls, checkUrl } from './connection.ts'
 import { type Door, doorsOf, type Route, routeUrl } from './doors.ts'
 import { checkEgress } from './egress.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames } from './names.ts'
 import { doctorPod, dryRunReview, imageReviewBody } from './pods.ts'
-import { checkBodyLimit, checkLatency, checkMutate, checkValidate, type Visit } from './reviews.ts'
-import { type Diagnosis, fail, ok, type Patient, skip, warn } from './types.ts'
+import { checkBodyLimit, checkLatency, checkMutate, checkValidate, type Probe } from './reviews.ts'
+import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 
 /**
  * Clock skew that distorts seals and log times, milliseconds. The `Date` header's resolution of one
@@ -20,7 +20,7 @@ const SKEW_FAIL_MS = 60_000
 const DOCTOR_IMAGE = 'registry.example.com/doctor:1'
 
 /** The state of one door during the examination. */
-interface Looked {
+interface DoorState {
   door: Door
   /** Appended to check names to distinguish doors; empty if there is only one. */
   suffix: string
@@ -32,102 +32,102 @@ interface Looked {
  * Runs all checks in order. A check whose prerequisite failed is skipped with the reason; in
  * particular, the token is never sent to a host with an untrusted certificate.
  */
-export async function examine(patient: Patient, image: string): Promise<Diagnosis[]> {
-  const doors = doorsOf(patient)
-  const checks: Diagnosis[] = []
-  const looked: Looked[] = []
+export async function examine(target: ProbeTarget, image: string): Promise<Diagnosis[]> {
+  const doors = doorsOf(target)
+  const diagnoses: Diagnosis[] = []
+  const states: DoorState[] = []
   for (const door of doors) {
     const suffix = doors.length === 1 ? '' : ` ${door.routes.join('+')}`
-    const found = await lookAt(patient, door)
-    checks.push(...named(found, suffix))
+    const found = await checkConnection(target, door)
+    diagnoses.push(...withSuffix(found, suffix))
     const closedBy = found.find(({ status }) => status === 'fail')?.check
-    looked.push({ door, suffix, ...(closedBy !== undefined && { closedBy }) })
+    states.push({ door, suffix, ...(closedBy !== undefined && { closedBy }) })
     if (closedBy === undefined) continue
-    const left = OF_DOORS.filter((name) => !found.some(({ check }) => check === name))
-    checks.push(...named(skipped(closedBy, suffix, left), suffix))
+    const left = DOOR_CHECKS.filter((name) => !found.some(({ check }) => check === name))
+    diagnoses.push(...withSuffix(skipped(closedBy, suffix, left), suffix))
   }
-  const caller = new Caller(patient)
+  const caller = new Caller(target)
   try {
-    await enter(caller, patient, { looked, checks })
-    await ask({ caller, patient, doors }, image, { looked, checks })
+    await checkAccess(caller, target, { states, diagnoses })
+    await checkFunctions({ caller, target, doors }, image, { states, diagnoses })
   } catch (thrown) {
-    checks.push(broken(thrown))
+    diagnoses.push(broken(thrown))
   } finally {
     caller.close()
   }
-  const hosts = looked.flatMap(({ door, closedBy }) => (closedBy === 'url' ? [] : door))
-  return hosts.length === 0 ? checks : [...checks, checkEgress(patient, hosts)]
+  const hosts = states.flatMap(({ door, closedBy }) => (closedBy === 'url' ? [] : door))
+  return hosts.length === 0 ? diagnoses : [...diagnoses, checkEgress(target, hosts)]
 }
 
 /** The checks of a door, in the order they are made. */
-const OF_DOORS = ['dns', 'tls', 'health', 'auth']
+const DOOR_CHECKS = ['dns', 'tls', 'health', 'auth']
 
 /** The checks that depend on each route. */
-const OF_ROUTES: Readonly<Record<Route, readonly string[]>> = {
+const ROUTE_CHECKS: Readonly<Record<Route, readonly string[]>> = {
   mutate: ['mutate'],
   validate: ['validate', 'policies', 'latency', 'clock', 'body'],
   'image-review': ['image-review', 'policies of image-review'],
 }
 
-async function lookAt(patient: Patient, door: Door): Promise<Diagnosis[]> {
-  const url = checkUrl(patient, door)
+async function checkConnection(target: ProbeTarget, door: Door): Promise<Diagnosis[]> {
+  const url = checkUrl(target, door)
   if (url.status === 'fail') return [url]
   const dns = await checkDns(door)
-  return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(patient, door))]
+  return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, door))]
 }
 
 /** Checks health and authentication of each open door, and closes those that fail the latter. */
-async function enter(
+async function checkAccess(
   caller: Caller,
-  patient: Patient,
-  { looked, checks }: { looked: readonly Looked[]; checks: Diagnosis[] },
+  target: ProbeTarget,
+  { states, diagnoses }: { states: readonly DoorState[]; diagnoses: Diagnosis[] },
 ): Promise<void> {
-  for (const each of looked) {
+  for (const each of states) {
     if (each.closedBy !== undefined) continue
-    checks.push(...named(await checkHealth(caller, each.door), each.suffix))
-    const auth = await checkAuth(caller, patient, each.door)
-    checks.push(...named([auth], each.suffix))
+    diagnoses.push(...withSuffix(await checkHealth(caller, each.door), each.suffix))
+    const auth = await checkAuth(caller, target, each.door)
+    diagnoses.push(...withSuffix([auth], each.suffix))
     if (auth.status === 'fail') each.closedBy = auth.check
   }
 }
 
 /** Sends reviews to the functions behind the open doors and checks the responses. */
-async function ask(
-  visit: Visit,
+async function checkFunctions(
+  probe: Probe,
   image: string,
-  { looked, checks }: { looked: readonly Looked[]; checks: Diagnosis[] },
+  { states, diagnoses }: { states: readonly DoorState[]; diagnoses: Diagnosis[] },
 ): Promise<void> {
   const closing = (route: Route) => {
-    const behind = looked.find(({ door }) => door.routes.includes(route))
-    return behind?.closedBy && skipped(behind.closedBy, behind.suffix, OF_ROUTES[route])
+    const behind = states.find(({ door }) => door.routes.includes(route))
+    return behind?.closedBy && skipped(behind.closedBy, behind.suffix, ROUTE_CHECKS[route])
   }
   let pod = doctorPod(image)
   const noMutate = closing('mutate')
   if (!noMutate) {
-    const mutated = await checkMutate(visit, pod)
-    checks.push(...mutated.checks)
+    const mutated = await checkMutate(probe, pod)
+    diagnoses.push(...mutated.diagnoses)
     pod = mutated.pod
-  } else checks.push(...noMutate)
-  const { applied } = visit.patient
+  } else diagnoses.push(...noMutate)
+  const { applied } = probe.target
   const noValidate = closing('validate')
   if (!noValidate) {
-    checks.push(...(await checkValidate(visit, pod)))
-    const isOther = checks.some(({ check, status }) => check === 'policies' && status === 'fail')
-    if (isOther) checks.push(await checkNames(visit))
-    if (applied) checks.push(await checkApplied(visit, applied))
-    const { checks: latency, answers } = await checkLatency(visit, image)
-    checks.push(...latency, checkClock(answers, visit.patient.now()))
-    checks.push(await checkBodyLimit(visit))
+    diagnoses.push(...(await checkValidate(probe, pod)))
+    const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
+    if (isOther) diagnoses.push(await checkNames(probe))
+    if (applied) diagnoses.push(await checkApplied(probe, applied))
+    const { diagnoses: latency, answers } = await checkLatency(probe, image)
+    diagnoses.push(...latency, checkClock(answers, probe.target.now()))
+    diagnoses.push(await checkBodyLimit(probe))
   } else {
-    checks.push(...noValidate)
-    if (applied) checks.push(skip('applied', 'not looked at, because validate cannot be asked'))
+    diagnoses.push(...noValidate)
+    if (applied) diagnoses.push(skip('applied', 'not looked at, because validate cannot be asked'))
   }
-  if (visit.patient.cluster.imageReview === undefined) return
-  checks.push(...(closing('image-review') || (await checkImageReview(visit, image))))
+  if (probe.target.cluster.imageReview === undefined) return
+  diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, image))))
 }
 
-function named(checks: readonly Diagnosis[], suffix: string): Diagnosis[] {
-  return checks.map((each) => ({ ...each, check: `${each.check}${suffix}` }))
+function withSuffix(diagnoses: readonly Diagnosis[], suffix: string): Diagnosis[] {
+  return diagnoses.map((each) => ({ ...each, check: `${each.check}${suffix}` }))
 }
 
 /** `skip` diagnoses for the checks that the failure of `closedBy` prevents. */
@@ -150,15 +150,15 @@ async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> 
 }
 
 /** Checks that a random token gets 404 and the cluster's token does not. */
-async function checkAuth(caller: Caller, patient: Patient, door: Door): Promise<Diagnosis> {
-  const { cluster, bearer, client } = patient
+async function checkAuth(caller: Caller, target: ProbeTarget, door: Door): Promise<Diagnosis> {
+  const { cluster, bearer, client } = target
   const route = (['validate', 'mutate'] as const).find((each) => door.routes.includes(each))
   const body =
     route === undefined ? imageReviewBody(DOCTOR_IMAGE) : dryRunReview(doctorPod(DOCTOR_IMAGE)).body
   const post = (token: string) =>
     caller.post(routeUrl({ cluster, token }, door, route ?? 'image-review'), body)
   const wrong = await post(newToken())
-  const right = await post(patient.token)
+  const right = await post(target.token)
   if (wrong.status !== 404) {
     const found = `a wrong token gets HTTP ${wrong.status} in place of 404`
     const fix =
@@ -183,7 +183,7 @@ async function checkAuth(caller: Caller, patient: Patient, door: Door): Promise<
   return fail('auth', 'the token gets 404, as whoever has none', causes.join('; or '))
 }
 
-function checkClock(answers: readonly Answered[], now: number): Diagnosis {
+function checkClock(answers: readonly TimedResponse[], now: number): Diagnosis {
   const dates = answers.flatMap(({ date }) => date ?? [])
   const last = dates.at(-1)
   if (last === undefined) return skip('clock', 'no answer has a Date header')

@@ -4,29 +4,29 @@ import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.t
 import { newToken } from '../common/token.ts'
 import { doorFor, routeUrl } from './doors.ts'
 import { imageReviewBody } from './pods.ts'
-import { policySetCheck, quoted, type Visit } from './reviews.ts'
+import { diagnosePolicySet, type Probe, truncated } from './reviews.ts'
 import { type Diagnosis, fail, ok } from './types.ts'
 
 const CHECK = 'image-review'
 /** The query that the API server's client appends: its per-request timeout. */
-const AS_CLIENT = '?timeout=30s'
+const TIMEOUT_QUERY = '?timeout=30s'
 
 /**
  * Checks that image reviews get 404 with a wrong token, and with the cluster's token a response
  * that the review plugin accepts. Rejects on connection failure.
  */
-export async function checkImageReview(visit: Visit, image: string): Promise<Diagnosis[]> {
-  const { caller, patient, doors } = visit
+export async function checkImageReview(probe: Probe, image: string): Promise<Diagnosis[]> {
+  const { caller, target, doors } = probe
   const door = doorFor(doors, CHECK)
   const body = imageReviewBody(image)
   const ask = (token: string) =>
-    caller.post(`${routeUrl({ ...patient, token }, door, CHECK)}${AS_CLIENT}`, body)
+    caller.post(`${routeUrl({ ...target, token }, door, CHECK)}${TIMEOUT_QUERY}`, body)
   const wrong = await ask(newToken())
   if (wrong.status !== 404) {
     const fix = 'whatever answers there is no Countersign: look at the routes of the front door'
     return [fail(CHECK, `a wrong token gets HTTP ${wrong.status} in place of 404`, fix)]
   }
-  const { status, text } = await ask(patient.token)
+  const { status, text } = await ask(target.token)
   if (status === 404) {
     const fix =
       'deploy the function for image reviews that `countersign build` writes, and lead POST /v1/{cluster}/{token}/image-review to it'
@@ -36,11 +36,11 @@ export async function checkImageReview(visit: Visit, image: string): Promise<Dia
   if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
   const read = readAnswer(text)
   if (typeof read === 'string') return [fail(CHECK, read, fix)]
-  const policies = policySetCheck(`policies of ${CHECK}`, policySetOf(read), {
-    expected: patient.reviewedPolicySet,
-    cluster: patient.cluster.name,
+  const policies = diagnosePolicySet(`policies of ${CHECK}`, policySetOf(read), {
+    expected: target.reviewedPolicySet,
+    cluster: target.cluster.name,
   })
-  return [verdictCheck(read), policies]
+  return [diagnoseVerdict(read), policies]
 }
 
 /** The `status` of an ImageReview response, or the reason the response is invalid. */
@@ -60,10 +60,10 @@ function readAnswer(text: string): JsonObject | string {
   }
 }
 
-function verdictCheck(status: JsonObject): Diagnosis {
+function diagnoseVerdict(status: JsonObject): Diagnosis {
   if (getOwn(status, 'allowed') === true) return ok(CHECK, 'allowed')
   const reason = getOwn(status, 'reason')
-  return ok(CHECK, `denied: ${quoted(typeof reason === 'string' ? reason : 'no reason given')}`)
+  return ok(CHECK, `denied: ${truncated(typeof reason === 'string' ? reason : 'no reason given')}`)
 }
 
 function policySetOf(status: JsonObject): unknown {

@@ -1,6 +1,6 @@
 import { AUDIT_NOT_LOADED } from '#functions/door/review.ts'
 import { doctorPod } from './pods.ts'
-import { quoted, review, type Visit } from './reviews.ts'
+import { type Probe, review, truncated } from './reviews.ts'
 import {
   type AppliedWebhook,
   type Diagnosis,
@@ -14,13 +14,13 @@ import {
 const SCOPES = ['ivpol', 'nivpol'] as const
 /** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
 const NAMES_AT_ONCE = 16
-const UNTOLD = 'the validate function did not say which policies it has'
+const POLICIES_UNKNOWN = 'the validate function did not say which policies it has'
 
 /** Checks that webhooks generated from the local files name only policies that are deployed. */
-export async function checkNames(visit: Visit): Promise<Diagnosis> {
+export async function checkNames(probe: Probe): Promise<Diagnosis> {
   const check = 'names'
-  const lacking = await notDeployed(visit, inFiles(visit))
-  if (lacking === undefined) return skip(check, UNTOLD)
+  const lacking = await notDeployed(probe, inFiles(probe))
+  if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
   if (lacking.length === 0) {
     return ok(check, 'the functions have every name of these files: their webhooks can be applied')
   }
@@ -33,12 +33,12 @@ export async function checkNames(visit: Visit): Promise<Diagnosis> {
 
 /** Checks the cluster's applied webhooks against both the deployed and the local policies. */
 export async function checkApplied(
-  visit: Visit,
+  probe: Probe,
   applied: readonly AppliedWebhook[],
 ): Promise<Diagnosis> {
   const check = 'applied'
   const validating = applied.filter(({ isValidating }) => isValidating)
-  const lacking = await notDeployed(visit, validating)
+  const lacking = await notDeployed(probe, validating)
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
@@ -47,7 +47,7 @@ export async function checkApplied(
     )
   }
   const removed = applied.flatMap(({ scope, names }) =>
-    names.filter((name) => !visit.patient.names[scope].has(name)),
+    names.filter((name) => !probe.target.names[scope].has(name)),
   )
   if (removed.length > 0) {
     return fail(
@@ -56,8 +56,8 @@ export async function checkApplied(
       'apply `countersign webhooks` before you deploy; for a rename, deploy both names first',
     )
   }
-  if (lacking === undefined) return skip(check, UNTOLD)
-  const unasked = inFiles(visit).flatMap((named) => notAsked(named, validating))
+  if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
+  const unasked = inFiles(probe).flatMap((named) => notAsked(named, validating))
   if (unasked.length === 0) return ok(check, 'the webhooks name the policies of these files')
   return warn(
     check,
@@ -66,8 +66,8 @@ export async function checkApplied(
   )
 }
 
-function inFiles({ patient }: Visit): NamedPolicies[] {
-  return SCOPES.map((scope) => ({ scope, names: [...patient.names[scope]] }))
+function inFiles({ target }: Probe): NamedPolicies[] {
+  return SCOPES.map((scope) => ({ scope, names: [...target.names[scope]] }))
 }
 
 /** The names that no webhook covers. A URL without names covers all policies of its scope. */
@@ -81,13 +81,13 @@ function notAsked({ scope, names }: NamedPolicies, webhooks: readonly NamedPolic
  * function only signals that some name is missing, so failing groups are bisected.
  */
 async function notDeployed(
-  visit: Visit,
+  probe: Probe,
   groups: readonly NamedPolicies[],
 ): Promise<string[] | undefined> {
   const lacking: string[] = []
   const open = groups.filter(({ names }) => names.length > 0)
   for (const { scope, names } of open) {
-    const isFine = names.length <= NAMES_AT_ONCE && (await hasAll(visit, { scope, names }))
+    const isFine = names.length <= NAMES_AT_ONCE && (await hasAll(probe, { scope, names }))
     if (isFine === undefined) return undefined
     if (isFine) continue
     const half = names.length >> 1
@@ -97,10 +97,10 @@ async function notDeployed(
   return lacking
 }
 
-async function hasAll(visit: Visit, named: NamedPolicies): Promise<boolean | undefined> {
+async function hasAll(probe: Probe, named: NamedPolicies): Promise<boolean | undefined> {
   // Without an image, so that no registry is asked.
   const pod = { ...doctorPod(''), spec: { containers: [] } }
-  const reviewed = await review(visit, 'validate', pod, named)
+  const reviewed = await review(probe, 'validate', pod, named)
   if (reviewed.status === 'unusable') return undefined
   const { auditAnnotations, status } = reviewed.response
   if (auditAnnotations[AUDIT_NOT_LOADED] !== undefined) return false
@@ -109,5 +109,5 @@ async function hasAll(visit: Visit, named: NamedPolicies): Promise<boolean | und
 
 function listed(names: readonly string[]): string {
   const each = [...new Set(names)].sort().map((name) => JSON.stringify(name))
-  return quoted(each.join(', '))
+  return truncated(each.join(', '))
 }

@@ -6,36 +6,44 @@ import { toAdmissionError } from '#shared/errors.ts'
 import { type JsonObject, parseJson } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits.ts'
 import { AUDIT_MODE } from '#shared/policy/decide.ts'
-import type { Answered, Caller } from './caller.ts'
+import type { Caller, TimedResponse } from './caller.ts'
 import { type Door, doorFor, routeUrl } from './doors.ts'
 import { doctorPod, dryRunReview } from './pods.ts'
-import { type Diagnosis, fail, type NamedPolicies, ok, type Patient, skip, warn } from './types.ts'
+import {
+  type Diagnosis,
+  fail,
+  type NamedPolicies,
+  ok,
+  type ProbeTarget,
+  skip,
+  warn,
+} from './types.ts'
 
 /** Size of the largest object that the API server accepts and may send for review, characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
 const MAX_QUOTED_CHARS = 300
 
 /** The client, settings and doors that the review checks share. */
-export interface Visit {
+export interface Probe {
   caller: Caller
-  patient: Patient
+  target: ProbeTarget
   doors: readonly Door[]
 }
 
 /** A review's response after the API server's validation of it. */
 type Reviewed =
-  | { status: 'answered'; response: VerifiedResponse; answered: Answered }
-  | { status: 'unusable'; reason: string; answered: Answered }
+  | { status: 'answered'; response: VerifiedResponse; answered: TimedResponse }
+  | { status: 'unusable'; reason: string; answered: TimedResponse }
 
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
 export async function review(
-  { caller, patient, doors }: Visit,
+  { caller, target, doors }: Probe,
   phase: Phase,
   object: Record<string, unknown>,
   named?: NamedPolicies,
 ): Promise<Reviewed> {
   const { uid, body } = dryRunReview(object)
-  const url = `${routeUrl(patient, doorFor(doors, phase), phase, named)}?timeout=${timeoutOf(patient.cluster, phase)}s`
+  const url = `${routeUrl(target, doorFor(doors, phase), phase, named)}?timeout=${timeoutOf(target.cluster, phase)}s`
   const answered = await caller.post(url, body)
   if (answered.status !== 200) {
     return { status: 'unusable', reason: `HTTP ${answered.status}`, answered }
@@ -53,41 +61,47 @@ export async function review(
 
 /** Checks a dry run of the mutate phase, and returns the patched Pod too. */
 export async function checkMutate(
-  visit: Visit,
+  probe: Probe,
   pod: Record<string, unknown>,
-): Promise<{ checks: Diagnosis[]; pod: Record<string, unknown> }> {
-  const mutated = await review(visit, 'mutate', pod)
+): Promise<{ diagnoses: Diagnosis[]; pod: Record<string, unknown> }> {
+  const mutated = await review(probe, 'mutate', pod)
   // The Pod is JSON, and patching an object yields an object.
   const final =
     mutated.status === 'answered'
       ? (applyPatch(pod as JsonObject, mutated.response.patch) as JsonObject)
       : pod
   // Reported only on a mismatch; validate's policy set is always reported.
-  const policies = policiesCheck('policies of mutate', mutated, visit.patient)
+  const policies = diagnosePolicies('policies of mutate', mutated, probe.target)
   const isOther = policies.status === 'fail'
-  return { checks: [phaseCheck('mutate', mutated), ...(isOther ? [policies] : [])], pod: final }
+  return {
+    diagnoses: [diagnosePhase('mutate', mutated), ...(isOther ? [policies] : [])],
+    pod: final,
+  }
 }
 
 /** Checks a dry run of the validate phase: the response, its policy set and audit mode. */
 export async function checkValidate(
-  visit: Visit,
+  probe: Probe,
   pod: Record<string, unknown>,
 ): Promise<Diagnosis[]> {
-  const { patient } = visit
-  const validated = await review(visit, 'validate', pod)
-  const checks = [phaseCheck('validate', validated), policiesCheck('policies', validated, patient)]
-  const mode = modeCheck(validated, patient)
-  return mode === undefined ? checks : [...checks, mode]
+  const { target } = probe
+  const validated = await review(probe, 'validate', pod)
+  const diagnoses = [
+    diagnosePhase('validate', validated),
+    diagnosePolicies('policies', validated, target),
+  ]
+  const mode = diagnoseMode(validated, target)
+  return mode === undefined ? diagnoses : [...diagnoses, mode]
 }
 
-function phaseCheck(phase: Phase, reviewed: Reviewed): Diagnosis {
+function diagnosePhase(phase: Phase, reviewed: Reviewed): Diagnosis {
   if (reviewed.status === 'unusable') {
     const fix = 'an API server counts this as a failed call: look into the log of the function'
     return fail(phase, reviewed.reason, fix)
   }
   const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
   const code = Number(status?.code ?? 0)
-  const message = quoted(String(status?.message ?? ''))
+  const message = truncated(String(status?.message ?? ''))
   const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
   const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
   const fault = auditAnnotations['mutate-error']
@@ -95,12 +109,12 @@ function phaseCheck(phase: Phase, reviewed: Reviewed): Diagnosis {
     const what = fault === undefined ? found : `${found}; did not finish: ${fault}`
     return fail(phase, what, 'the function could not do its work: its log has the reason')
   }
-  const told = warnings.length === 0 ? '' : `; warns: ${quoted(warnings.join('; '))}`
+  const told = warnings.length === 0 ? '' : `; warns: ${truncated(warnings.join('; '))}`
   return ok(phase, `${found}${told}`)
 }
 
 /** Compares the policy set in a response's audit annotation with that of the local files. */
-export function policySetCheck(
+export function diagnosePolicySet(
   check: string,
   deployed: unknown,
   { expected, cluster }: { expected: string; cluster: string },
@@ -110,25 +124,25 @@ export function policySetCheck(
     ? fail(check, 'the answer names no policy set', 'deploy the functions of this version')
     : fail(
         check,
-        `policy set ${quoted(deployed)} is deployed, these files are ${expected}`,
+        `policy set ${truncated(deployed)} is deployed, these files are ${expected}`,
         `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed. Where a policy was removed, apply \`countersign webhooks\` before you deploy (docs/changing-policies.md)`,
       )
 }
 
-function policiesCheck(
+function diagnosePolicies(
   check: string,
   reviewed: Reviewed,
-  { policySet, cluster }: Patient,
+  { policySet, cluster }: ProbeTarget,
 ): Diagnosis {
   return reviewed.status === 'unusable'
     ? skip(check, 'no answer to read it from')
-    : policySetCheck(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
+    : diagnosePolicySet(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
         expected: policySet,
         cluster: cluster.name,
       })
 }
 
-function modeCheck(reviewed: Reviewed, { cluster }: Patient): Diagnosis | undefined {
+function diagnoseMode(reviewed: Reviewed, { cluster }: ProbeTarget): Diagnosis | undefined {
   const isAudited =
     reviewed.status === 'answered' && reviewed.response.auditAnnotations[AUDIT_MODE] !== undefined
   if (cluster.mode !== 'audit' && !isAudited) return undefined
@@ -141,14 +155,14 @@ function modeCheck(reviewed: Reviewed, { cluster }: Patient): Diagnosis | undefi
 }
 
 /** Checks that a maximum-size object gets through; a lower body limit fails every such call. */
-export async function checkBodyLimit(visit: Visit): Promise<Diagnosis> {
+export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   const check = 'body'
   const large = {
     ...doctorPod('registry.example.com/doctor:1'),
     padding: 'x'.repeat(LARGE_OBJECT_CHARS),
   }
-  const reviewed = await review(visit, 'validate', large)
-  const own = visit.patient.cluster.limits?.bodyBytes
+  const reviewed = await review(probe, 'validate', large)
+  const own = probe.target.cluster.limits?.bodyBytes
   if (reviewed.status === 'unusable') {
     const fix =
       'raise the limit of the front door to 7 MB, or keep such objects away with a matchCondition'
@@ -162,23 +176,23 @@ export async function checkBodyLimit(visit: Visit): Promise<Diagnosis> {
 
 /** Times validate calls against the configured timeout. */
 export async function checkLatency(
-  visit: Visit,
+  probe: Probe,
   image: string,
-): Promise<{ checks: Diagnosis[]; answers: Answered[] }> {
-  const { patient } = visit
-  const answers: Answered[] = []
-  for (let call = 0; call < patient.calls; call++) {
-    answers.push((await review(visit, 'validate', doctorPod(image))).answered)
+): Promise<{ diagnoses: Diagnosis[]; answers: TimedResponse[] }> {
+  const { target } = probe
+  const answers: TimedResponse[] = []
+  for (let call = 0; call < target.calls; call++) {
+    answers.push((await review(probe, 'validate', doctorPod(image))).answered)
   }
   const times = answers.map(({ ms }) => ms).sort((a, b) => a - b)
   const [median = 0, slowest = 0] = [times[times.length >> 1], times.at(-1)]
-  const seconds = timeoutOf(patient.cluster, 'validate')
-  const found = `median ${median.toFixed(0)} ms, slowest ${slowest.toFixed(0)} ms of ${answers.length}; validate may take ${seconds} s, mutate ${timeoutOf(patient.cluster, 'mutate')} s`
+  const seconds = timeoutOf(target.cluster, 'validate')
+  const found = `median ${median.toFixed(0)} ms, slowest ${slowest.toFixed(0)} ms of ${answers.length}; validate may take ${seconds} s, mutate ${timeoutOf(target.cluster, 'mutate')} s`
   const fix =
     'raise timeouts in the config and the webhooks, bring the function nearer to the cluster, or give it more memory or provisioned concurrency'
-  if (slowest >= seconds * 1000) return { checks: [fail('latency', found, fix)], answers }
-  const check = slowest > seconds * 500 ? warn('latency', found, fix) : ok('latency', found)
-  return { checks: [check], answers }
+  if (slowest >= seconds * 1000) return { diagnoses: [fail('latency', found, fix)], answers }
+  const diagnosis = slowest > seconds * 500 ? warn('latency', found, fix) : ok('latency', found)
+  return { diagnoses: [diagnosis], answers }
 }
 
 function timeoutOf({ timeouts }: ClusterConfig, phase: Phase): number {
@@ -186,6 +200,6 @@ function timeoutOf({ timeouts }: ClusterConfig, phase: Phase): number {
 }
 
 /** Truncates a string for quoting in a diagnosis. */
-export function quoted(text: string): string {
+export function truncated(text: string): string {
   return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS - 1)}…`
 }

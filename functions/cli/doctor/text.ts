@@ -12,21 +12,22 @@ const MARKS: Readonly<Record<DiagnosisStatus, string>> = {
 const NAME_CHARS = 8
 
 /** Formats one line per diagnosis, another for its fix, and a summary. */
-export function doctorText(io: Io, cluster: string, checks: readonly Diagnosis[]): string {
+export function doctorText(io: Io, cluster: string, diagnoses: readonly Diagnosis[]): string {
   const { green, yellow, red, dim, bold } = io.colors
   const paint = { ok: green, warn: yellow, fail: red, skip: dim }
-  const wide = Math.max(NAME_CHARS, ...checks.map(({ check }) => check.length))
-  const lines = checks.flatMap(({ check, status, found, fix }) => [
+  const wide = Math.max(NAME_CHARS, ...diagnoses.map(({ check }) => check.length))
+  const lines = diagnoses.flatMap(({ check, status, found, fix }) => [
     `${paint[status](MARKS[status].padEnd(4))}  ${check.padEnd(wide)}  ${found}`,
     ...(fix === undefined ? [] : [`${' '.repeat(wide + 8)}${dim('→')} ${fix}`]),
   ])
-  return `${lines.join('\n')}\n${bold(verdict(cluster, checks))}\n`
+  return `${lines.join('\n')}\n${bold(verdict(cluster, diagnoses))}\n`
 }
 
-function verdict(cluster: string, checks: readonly Diagnosis[]): string {
-  const count = (status: DiagnosisStatus) => checks.filter((each) => each.status === status).length
+function verdict(cluster: string, diagnoses: readonly Diagnosis[]): string {
+  const count = (status: DiagnosisStatus) =>
+    diagnoses.filter((each) => each.status === status).length
   const [failed, warned] = [count('fail'), count('warn')]
-  if (failed > 0) return `${cluster}: ${failed} of ${checks.length} checks will hurt`
+  if (failed > 0) return `${cluster}: ${failed} of ${diagnoses.length} checks will hurt`
   return warned > 0
     ? `${cluster}: nothing will hurt, ${warned} to look at`
     : `${cluster}: nothing will hurt`

@@ -31,7 +31,7 @@ export interface AppliedWebhook extends NamedPolicies {
 }
 
 /** The endpoint to probe, the credentials to present, and the values to expect. */
-export interface Patient {
+export interface ProbeTarget {
   cluster: ClusterConfig
   /** The base URL of each function. */
   endpoints: Endpoints

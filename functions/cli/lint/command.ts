@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
-import { type Diagnostic, type Linted, lintFiles } from './diagnostics.ts'
+import { type Diagnostic, type LintResult, lintFiles } from './diagnostics.ts'
 import { toSarif } from './sarif.ts'
 import { withStatus } from './status.ts'
 
@@ -34,52 +34,54 @@ async function lint(
   paths: readonly string[],
   { config, strict, output }: LintOptions,
 ): Promise<ExitCode> {
-  const linted = await lintFiles(paths, config)
-  const findings = strict ? linted.findings.map(asFault) : linted.findings
-  const errors = findings.filter(({ severity }) => severity === 'error').length
-  const counts = { errors, warnings: findings.length - errors }
+  const result = await lintFiles(paths, config)
+  const diagnostics = strict ? result.diagnostics.map(asError) : result.diagnostics
+  const errors = diagnostics.filter(({ severity }) => severity === 'error').length
+  const counts = { errors, warnings: diagnostics.length - errors }
   switch (output) {
     case 'json':
-      io.out(`${JSON.stringify({ ...summaryOf(linted), ...counts, findings }, null, 2)}\n`)
+      io.out(
+        `${JSON.stringify({ ...summaryOf(result), ...counts, findings: diagnostics }, null, 2)}\n`,
+      )
       break
     case 'sarif':
-      io.out(`${JSON.stringify(toSarif(findings), null, 2)}\n`)
+      io.out(`${JSON.stringify(toSarif(diagnostics), null, 2)}\n`)
       break
     case 'yaml':
       // Standard output carries the documents, so diagnostics go to standard error.
-      io.err(lines(io, findings, linted))
-      io.out(withStatus(linted.files).map(kubernetesYaml).join('---\n'))
+      io.err(lines(io, diagnostics, result))
+      io.out(withStatus(result.files).map(kubernetesYaml).join('---\n'))
       break
     case 'text':
-      io.out(lines(io, findings, linted))
+      io.out(lines(io, diagnostics, result))
       break
   }
   return errors === 0 ? 0 : 1
 }
 
-function asFault(finding: Diagnostic): Diagnostic {
-  return { ...finding, severity: 'error' }
+function asError(diagnostic: Diagnostic): Diagnostic {
+  return { ...diagnostic, severity: 'error' }
 }
 
-function summaryOf({ files, policies }: Linted) {
+function summaryOf({ files, policies }: LintResult) {
   return { files: files.length, policies }
 }
 
 /** Formats one compiler-style line per diagnostic, and a summary. */
-function lines(io: Io, findings: readonly Diagnostic[], linted: Linted): string {
+function lines(io: Io, diagnostics: readonly Diagnostic[], result: LintResult): string {
   const { red, yellow, green } = io.colors
-  const texts = findings.map((finding) => {
-    const { severity, file, line, column, path, message } = finding
+  const texts = diagnostics.map((diagnostic) => {
+    const { severity, file, line, column, path, message } = diagnostic
     const place = line > 0 ? `${file}:${line}:${column}` : file
     const word = severity === 'error' ? red('error') : yellow('warning')
     const text = path === '' ? message : `${path}: ${message}`
     return `${place}: ${word}: ${text.replaceAll(/\s*\n\s*/g, ' ')}\n`
   })
-  const errors = findings.filter(({ severity }) => severity === 'error').length
+  const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const verdict = errors === 0 ? green('no faults') : red(count(errors, 'fault'))
-  const { files, policies } = summaryOf(linted)
+  const { files, policies } = summaryOf(result)
   const looked = `${count(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
-  return `${texts.join('')}${looked}: ${verdict}, ${count(findings.length - errors, 'warning')}\n`
+  return `${texts.join('')}${looked}: ${verdict}, ${count(diagnostics.length - errors, 'warning')}\n`
 }
 
 function count(number: number, what: string): string {

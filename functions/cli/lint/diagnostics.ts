@@ -21,7 +21,7 @@ import {
   type PolicyFault,
   policyKey,
 } from '#shared/policy/types.ts'
-import { upstreamNotes } from './upstream.ts'
+import { kyvernoNotes } from './kyverno-notes.ts'
 
 /** An error or warning with its source location. */
 export interface Diagnostic extends Omit<PolicyFault, 'code'> {
@@ -30,11 +30,11 @@ export interface Diagnostic extends Omit<PolicyFault, 'code'> {
 }
 
 /** The files that were linted, and their diagnostics. */
-export interface Linted {
+export interface LintResult {
   files: readonly TextFile[]
   /** Number of valid policies, not counting autogen variants. */
   policies: number
-  findings: readonly Diagnostic[]
+  diagnostics: readonly Diagnostic[]
 }
 
 /**
@@ -44,36 +44,38 @@ export interface Linted {
 export async function lintFiles(
   paths: readonly string[],
   configFile: string | undefined,
-): Promise<Linted> {
+): Promise<LintResult> {
   const named = configFile ?? (existsSync(DEFAULT_CONFIG) ? DEFAULT_CONFIG : undefined)
   if (named === undefined && paths.length === 0) {
     const message = `there is no ${DEFAULT_CONFIG}: name files or folders, or --config`
     throw new AdmissionError('CONFIG_INVALID', message)
   }
   const config = named === undefined ? undefined : await lintConfig(named)
-  const beside =
+  const fallback =
     named !== undefined && config?.read === undefined ? await readPolicySettings(named) : undefined
-  const folders = paths.length > 0 ? paths : foldersOf(config?.read, beside)
-  const { files, unread } = await filesOf(folders, beside !== undefined)
-  const options = config?.read?.policyOptions ?? beside?.options ?? (await usualOptions())
+  const folders = paths.length > 0 ? paths : foldersOf(config?.read, fallback)
+  const { files, unread } = await filesOf(folders, fallback !== undefined)
+  const options = config?.read?.policyOptions ?? fallback?.options ?? (await defaultLoadOptions())
   const loaded = await loadPolicies(
     files.map(({ file, text }) => ({ name: file, text })),
     options,
   )
-  const findings = [
-    ...(config?.findings ?? []),
+  const diagnostics = [
+    ...(config?.diagnostics ?? []),
     ...unread,
     ...loaded.faults.map((fault): Diagnostic => ({ severity: 'error', ...fault })),
-    ...[...loaded.warnings, ...upstreamNotes(files)].map(
+    ...[...loaded.warnings, ...kyvernoNotes(files)].map(
       (note): Diagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(paths.length > 0 || named === undefined
       ? []
-      : await deploymentFindings(named, config?.read, loaded)),
+      : await deploymentDiagnostics(named, config?.read, loaded)),
     // Must follow `loadPolicies`: the notes concern the trusted roots that the policies used.
-    ...(config?.read?.trust.notes() ?? []).map((note) => placed(note, 'warning', 'CONFIG_NOTE')),
+    ...(config?.read?.trust.notes() ?? []).map((note) =>
+      toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
+    ),
   ]
-  return { files, policies: countPolicies(loaded), findings: inOrder(findings) }
+  return { files, policies: countPolicies(loaded), diagnostics: inOrder(diagnostics) }
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherFaults` made a diagnostic. */
@@ -87,7 +89,7 @@ async function filesOf(
     if (!(thrown instanceof AdmissionError) || !hasOtherFaults) throw thrown
     const { message, faults } = thrown
     const all = faults.length === 0 ? [{ path: folders[0] ?? '', message }] : faults
-    return { files: [], unread: all.map((fault) => placed(fault, 'error', 'POLICY_INVALID')) }
+    return { files: [], unread: all.map((fault) => toDiagnostic(fault, 'error', 'POLICY_INVALID')) }
   }
 }
 
@@ -96,31 +98,31 @@ function countPolicies({ policies }: LoadedPolicies): number {
   return new Set(policies.map(policyKey)).size
 }
 
-function foldersOf(read: ConfigFiles | undefined, beside: PolicySettings | undefined): string[] {
+function foldersOf(read: ConfigFiles | undefined, fallback: PolicySettings | undefined): string[] {
   if (read !== undefined) return [path.join(read.folder, read.config.policies)]
-  return beside === undefined ? [] : [beside.policies]
+  return fallback === undefined ? [] : [fallback.policies]
 }
 
-async function usualOptions(): Promise<LoadOptions> {
+async function defaultLoadOptions(): Promise<LoadOptions> {
   return (await loadTrust([], '', Date.now())).options
 }
 
 /** The parsed config, or its diagnostics. */
 async function lintConfig(
   file: string,
-): Promise<{ read: ConfigFiles | undefined; findings: Diagnostic[] }> {
+): Promise<{ read: ConfigFiles | undefined; diagnostics: Diagnostic[] }> {
   try {
-    return { read: await readConfig(file), findings: [] }
+    return { read: await readConfig(file), diagnostics: [] }
   } catch (thrown) {
     // An error without faults means that the file was unreadable.
     if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) throw thrown
-    const findings = thrown.faults.map((fault) => placed(fault, 'error', 'CONFIG_INVALID'))
-    return { read: undefined, findings }
+    const diagnostics = thrown.faults.map((fault) => toDiagnostic(fault, 'error', 'CONFIG_INVALID'))
+    return { read: undefined, diagnostics }
   }
 }
 
 /** Cross-checks the config against the policies. */
-async function deploymentFindings(
+async function deploymentDiagnostics(
   file: string,
   read: ConfigFiles | undefined,
   { policies, faults }: LoadedPolicies,
@@ -129,7 +131,11 @@ async function deploymentFindings(
   if (read === undefined || faults.length > 0) return []
   const yaml = await readYaml(file)
   const error = (where: string, message: string) =>
-    placed({ path: yaml.locate(where), message: `${where}: ${message}` }, 'error', 'CONFIG_INVALID')
+    toDiagnostic(
+      { path: yaml.locate(where), message: `${where}: ${message}` },
+      'error',
+      'CONFIG_INVALID',
+    )
   if (policies.length === 0) {
     return [error('policies', 'holds no policy; a deployment without any would admit everything')]
   }
@@ -143,7 +149,7 @@ async function deploymentFindings(
 }
 
 /** Converts a fault whose `path` is `file:line:column` and whose message may start with a field. */
-function placed(
+function toDiagnostic(
   { path: place, message }: Fault,
   severity: Diagnostic['severity'],
   code: Diagnostic['code'],
@@ -155,8 +161,8 @@ function placed(
 }
 
 /** Deduplicates diagnostics and sorts them by file and position. */
-function inOrder(findings: readonly Diagnostic[]): Diagnostic[] {
-  const texts = new Map(findings.map((finding) => [JSON.stringify(finding), finding]))
+function inOrder(diagnostics: readonly Diagnostic[]): Diagnostic[] {
+  const texts = new Map(diagnostics.map((diagnostic) => [JSON.stringify(diagnostic), diagnostic]))
   return [...texts.values()].sort(
     (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,
   )

@@ -2,8 +2,8 @@ import { packageVersion } from '../common/package.ts'
 import type { Diagnostic } from './diagnostics.ts'
 
 /** The diagnostics as SARIF 2.1.0, which code hosts show inline. */
-export function toSarif(findings: readonly Diagnostic[]): object {
-  const rules = [...new Set(findings.map(({ code }) => code))].sort()
+export function toSarif(diagnostics: readonly Diagnostic[]): object {
+  const rules = [...new Set(diagnostics.map(({ code }) => code))].sort()
   return {
     $schema: 'https://json.schemastore.org/sarif-2.1.0.json',
     version: '2.1.0',
@@ -16,7 +16,7 @@ export function toSarif(findings: readonly Diagnostic[]): object {
             rules: rules.map((id) => ({ id })),
           },
         },
-        results: findings.map(({ code, severity, file, line, column, path, message }) => ({
+        results: diagnostics.map(({ code, severity, file, line, column, path, message }) => ({
           ruleId: code,
           level: severity,
           message: { text: path === '' ? message : `${path}: ${message}` },

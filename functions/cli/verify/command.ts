@@ -10,7 +10,7 @@ import type { KmsSettings } from '#shared/signature/keys/kms-reference.ts'
 import { readDockerLogins } from '../common/docker-config.ts'
 import type { Cli, ExitCode, Format, Io } from '../common/io.ts'
 import { faultList, formatOption, print } from '../common/output.ts'
-import { examineImage, type Findings, type NamedAttestor } from './examine.ts'
+import { examineImage, type ImageReport, type NamedAttestor } from './examine.ts'
 import { attestorOf, type SignerOptions, withSignerOptions } from './signer-options.ts'
 
 interface VerifyOptions extends SignerOptions {
@@ -64,7 +64,7 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
   io.err(faultList(settings.notes()))
   const { credentials, notes } = await readDockerLogins(io.env)
   for (const note of notes) io.err(`countersign verify: ${note}\n`)
-  const findings = await examineImage(reference, attestors, {
+  const report = await examineImage(reference, attestors, {
     credentials,
     plainHttp: options.plainHttp === true,
     kmsSettings: settings.kms,
@@ -72,8 +72,8 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
     any: options.any === true,
     signal: io.signal,
   })
-  print(io, options.output, findings, () => findingsText(io, findings))
-  return findings.verdict === 'verified' ? 0 : 1
+  print(io, options.output, report, () => reportText(io, report))
+  return report.verdict === 'verified' ? 0 : 1
 }
 
 /** Key service and trusted root settings. Options take precedence over the config. */
@@ -148,7 +148,7 @@ async function chosenAttestors(
  * Throws `POLICY_UNSUPPORTED` for an attestor computed by an expression: there is no request to
  * evaluate it on, and skipping it would weaken the verdict.
  */
-function resolvedOnly({ policy, attestor }: PolicysAttestor): NamedAttestor {
+function resolvedOnly({ policy, attestor }: DeclaredAttestor): NamedAttestor {
   if (attestor.kind !== 'unresolved') return { policy, attestor }
   const gives = [...new Set(attestor.expressions.map((each) => each.gives))].join(' and ')
   throw new AdmissionError(
@@ -157,7 +157,7 @@ function resolvedOnly({ policy, attestor }: PolicysAttestor): NamedAttestor {
   )
 }
 
-interface PolicysAttestor {
+interface DeclaredAttestor {
   policy: string
   attestor: PolicyAttestor
 }
@@ -165,7 +165,7 @@ interface PolicysAttestor {
 async function attestorsOfPolicies(
   where: string,
   { kms, policies: options }: Settings,
-): Promise<PolicysAttestor[]> {
+): Promise<DeclaredAttestor[]> {
   const { policies } = await loadPolicyFolder(where, {
     ...options,
     kmsEndpoints: kms.endpoints ?? [],
@@ -178,7 +178,7 @@ async function attestorsOfPolicies(
   )
 }
 
-function findingsText(io: Io, { image, digest, verdict, reason, attestors }: Findings): string {
+function reportText(io: Io, { image, digest, verdict, reason, attestors }: ImageReport): string {
   const { bold, dim, green, red, yellow } = io.colors
   const paint = { verified: green, rejected: red, inconclusive: yellow }
   const lines = [bold(image), ...(digest === undefined ? [] : [dim(digest)])]

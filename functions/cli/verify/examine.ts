@@ -29,7 +29,7 @@ export interface AttestorReport {
 }
 
 /** The overall and per-attestor verdicts. `reason` is set if verification could not run. */
-export interface Findings {
+export interface ImageReport {
   image: string
   digest?: string
   verdict: Verification['status']
@@ -56,7 +56,7 @@ export async function examineImage(
   reference: ImageReference,
   attestors: readonly NamedAttestor[],
   options: ExamineOptions,
-): Promise<Findings> {
+): Promise<ImageReport> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(TIMEOUT_MS)])
   const registry = openRegistry(reference, attestors, options, signal)
   const { env, kmsSettings } = options
@@ -70,17 +70,17 @@ export async function examineImage(
   try {
     const image = await registry.resolve(reference)
     const context = { cluster: 'command-line', registry, signal }
-    const findings = await Promise.all(
+    const reports = await Promise.all(
       attestors.map(async ({ policy, attestor }) =>
-        toFinding(attestor, policy, await verifier.verifyImage(image, attestor, context)),
+        toAttestorReport(attestor, policy, await verifier.verifyImage(image, attestor, context)),
       ),
     )
     const { digest } = image.descriptor
     return {
       image: reference.text,
       digest,
-      verdict: verdictOf(findings, options.any),
-      attestors: findings,
+      verdict: verdictOf(reports, options.any),
+      attestors: reports,
     }
   } catch (thrown) {
     const reason = toAdmissionError(thrown, `resolving ${reference.text}`).message
@@ -113,7 +113,7 @@ function openRegistry(
   }).session(signal)
 }
 
-function toFinding(
+function toAttestorReport(
   attestor: Attestor,
   policy: string | undefined,
   verification: Verification,
@@ -148,8 +148,8 @@ function detailOf(verification: Verification): string {
 }
 
 /** Three-valued AND (OR with `any`): inconclusive only if that could change the verdict. */
-function verdictOf(findings: readonly AttestorReport[], any: boolean): Verification['status'] {
-  const statuses = findings.map(({ status }) => status)
+function verdictOf(reports: readonly AttestorReport[], any: boolean): Verification['status'] {
+  const statuses = reports.map(({ status }) => status)
   const decisive = any ? 'verified' : 'rejected'
   if (statuses.includes(decisive)) return decisive
   if (statuses.includes('inconclusive')) return 'inconclusive'

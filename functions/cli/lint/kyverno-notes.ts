@@ -10,58 +10,58 @@ import { Faults, formatPath, isRecord, own, type Path } from '#shared/policy/doc
 import type { PolicyFault } from '#shared/policy/types.ts'
 
 /** A field that Kyverno accepts but ignores, with a note on what Countersign does with it. */
-interface Field {
+interface UnenforcedField {
   /** `*` stands for every item of a list. */
   path: readonly string[]
   /** The note for this value, if it needs one. */
-  says: (value: unknown) => string | undefined
+  note: (value: unknown) => string | undefined
 }
 
 const always = (message: string) => () => message
 
 /** Fields of image policies that Kyverno accepts but does not enforce. */
-const OF_POLICIES: readonly Field[] = [
+const POLICY_FIELDS: readonly UnenforcedField[] = [
   {
     path: ['metadata', 'annotations', 'pod-policies.kyverno.io/autogen-controllers'],
-    says: always(
+    note: always(
       'image policies ignore this annotation, in Kyverno as here: spec.autogen.podControllers.controllers is what counts',
     ),
   },
   {
     path: ['spec', 'attestors', '*', 'cosign', 'keyless', 'identities', '*', 'subjectExpression'],
-    says: always(
+    note: always(
       'Kyverno accepts this and checks nothing; here the certificate has to name what it gives, and nothing else will do',
     ),
   },
   {
     path: ['spec', 'attestors', '*', 'cosign', 'keyless', 'additionalExtensions'],
-    says: always(
+    note: always(
       'Kyverno accepts this and checks nothing; here every one of them has to be in the certificate',
     ),
   },
   {
     path: ['spec', 'validations', '*', 'reason'],
-    says: always('no answer carries this, in Kyverno as here'),
+    note: always('no answer carries this, in Kyverno as here'),
   },
 ]
 
 /** Fields of a PolicyException that Kyverno ignores for image policies. */
-const OF_EXCEPTIONS: readonly Field[] = [
+const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   {
     path: ['spec', 'images'],
-    says: always(
+    note: always(
       'Kyverno does not look at this for image policies and skips all of the policy; here only these images are exempt',
     ),
   },
   {
     path: ['spec', 'allowedValues'],
-    says: always(
+    note: always(
       'Kyverno does not look at this for image policies and skips all of the policy; here expressions read it as exceptions.allowedValues, and the policy is evaluated',
     ),
   },
   {
     path: ['spec', 'reportResult'],
-    says: (value) =>
+    note: (value) =>
       value === 'pass'
         ? 'Kyverno reports a skip for image policies whatever this says; here it is a pass'
         : undefined,
@@ -74,7 +74,7 @@ const IMAGE_POLICIES: readonly unknown[] = [
 ]
 
 /** Warnings about fields that Kyverno does not enforce, and about its deprecated API version. */
-export function upstreamNotes(files: readonly TextFile[]): PolicyFault[] {
+export function kyvernoNotes(files: readonly TextFile[]): PolicyFault[] {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>
       // Faults are discarded here because the loader reports them.
@@ -95,7 +95,7 @@ function notesOf({ value, path }: SourceObject): { at: Path; message: string }[]
   const fields = fieldsOf(kind)
   const found = fields.flatMap((field) =>
     valuesAt(value, field.path, path).flatMap(({ at, found: each }) => {
-      const message = field.says(each)
+      const message = field.note(each)
       return message === undefined ? [] : [{ at, message }]
     }),
   )
@@ -105,9 +105,9 @@ function notesOf({ value, path }: SourceObject): { at: Path; message: string }[]
   return [{ at: [...path, 'apiVersion'], message }, ...found]
 }
 
-function fieldsOf(kind: unknown): readonly Field[] {
-  if (kind === 'PolicyException') return OF_EXCEPTIONS
-  return IMAGE_POLICIES.includes(kind) ? OF_POLICIES : []
+function fieldsOf(kind: unknown): readonly UnenforcedField[] {
+  if (kind === 'PolicyException') return EXCEPTION_FIELDS
+  return IMAGE_POLICIES.includes(kind) ? POLICY_FIELDS : []
 }
 
 /** The non-empty values at a path that may contain wildcards. */
@@ -117,7 +117,7 @@ function valuesAt(
   at: Path,
 ): { at: Path; found: unknown }[] {
   const [step, ...rest] = steps
-  if (step === undefined) return saysNothing(value) ? [] : [{ at, found: value }]
+  if (step === undefined) return isEmpty(value) ? [] : [{ at, found: value }]
   if (step === '*') {
     return Array.isArray(value)
       ? value.flatMap((item, index) => valuesAt(item, rest, [...at, index]))
@@ -128,7 +128,7 @@ function valuesAt(
     : []
 }
 
-function saysNothing(value: unknown): boolean {
+function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0
   return value === null || value === '' || (isRecord(value) && Object.keys(value).length === 0)
 }
