@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { clusterOf } from '#functions/cli/test/cluster.ts'
 import { liveFor } from '#functions/cli/test/live.ts'
-import { type Ran, runTest } from '#functions/cli/test/run.ts'
+import { runTest, type TestRun } from '#functions/cli/test/run.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import {
@@ -111,7 +111,7 @@ spec:
 export async function runCliCase(
   file: string,
   { registries, trustedRoot }: Material,
-): Promise<Ran> {
+): Promise<TestRun> {
   const now = () => NOW
   return runTest(file, {
     load: { trustedRoot: () => trustedRoot },
@@ -132,7 +132,7 @@ export async function runCliCase(
   })
 }
 
-function record(tally: Tally, id: string, { rows, others, error }: Ran): void {
+function record(tally: Tally, id: string, { rows, others, error }: TestRun): void {
   tally.skipped += others
   if (error !== undefined) tally.record(id, 'runs', error)
   for (const { policy, resource, expected, got, ok, message } of rows) {

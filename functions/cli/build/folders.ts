@@ -11,10 +11,10 @@ export interface NewBundle {
 }
 
 /** The file names a build writes. A folder with anything else in it holds the user's own files. */
-const OF_A_BUNDLE = /\.(mjs|mjs\.LEGAL\.txt)$/
+const BUNDLE_FILE = /\.(mjs|mjs\.LEGAL\.txt)$/
 
 /** Throws `CONFIG_INVALID` unless the path is free or holds only an earlier function bundle. */
-export async function demandOurs(folder: string): Promise<void> {
+export async function assertReplaceable(folder: string): Promise<void> {
   const other = await foreignIn(folder)
   if (other === undefined) return
   const message = `${folder} ${other}: name another folder with --out, or remove it`
@@ -32,14 +32,14 @@ async function foreignIn(folder: string): Promise<string | undefined> {
   if (there === undefined) return undefined
   if (!there.isDirectory()) return 'is a file'
   const entries = await readdir(folder, { withFileTypes: true })
-  const other = entries.find((entry) => !entry.isFile() || !OF_A_BUNDLE.test(entry.name))
+  const other = entries.find((entry) => !entry.isFile() || !BUNDLE_FILE.test(entry.name))
   return other && `holds ${other.name}, which no bundle has`
 }
 
 /** Replaces earlier function bundles with these, and rolls all back if one cannot be written. */
 export async function replaceBundles(bundles: readonly NewBundle[]): Promise<void> {
   const begun: string[] = []
-  const done: (() => Promise<void>)[] = []
+  const undoSteps: (() => Promise<void>)[] = []
   const replaced: string[] = []
   try {
     const places: { from: string; to: string }[] = []
@@ -56,14 +56,14 @@ export async function replaceBundles(bundles: readonly NewBundle[]): Promise<voi
     for (const { from, to } of places) {
       const old = `${from}.old`
       if (await moved(to, old)) {
-        done.push(() => rename(old, to))
+        undoSteps.push(() => rename(old, to))
         replaced.push(old)
       }
       await rename(from, to)
-      done.push(() => rename(to, from))
+      undoSteps.push(() => rename(to, from))
     }
   } catch (thrown) {
-    for (const undo of done.reverse()) await undo()
+    for (const undo of undoSteps.reverse()) await undo()
     await removeAll(begun)
     throw thrown
   }

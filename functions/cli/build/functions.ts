@@ -2,8 +2,8 @@ import path from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { packageRoot } from '../common/package.ts'
-import { demandOurs, type NewBundle, removeBundle, replaceBundles } from './folders.ts'
-import { mergeStart } from './merge-start.ts'
+import { assertReplaceable, type NewBundle, removeBundle, replaceBundles } from './folders.ts'
+import { inlineEagerChunks } from './inline-chunks.ts'
 import { type BundleSizes, sizesOf } from './sizes.ts'
 
 /** The function bundles: a Lambda per phase, one for image reviews, and a Worker serving all. */
@@ -63,7 +63,7 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
     ...(reviewsImages ? [] : (['lambda/image-review'] as const)),
   ]
   const wanted = names.filter((name) => !unmade.includes(name))
-  for (const name of wanted) await demandOurs(path.resolve(outDir, name))
+  for (const name of wanted) await assertReplaceable(path.resolve(outDir, name))
   const made = await Promise.all(wanted.map((name) => bundle(name, options)))
   await replaceBundles(made)
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
@@ -97,7 +97,7 @@ async function bundle(
   // Merging adds exports, and Workers treat every export of the entry as a handler.
   const isMerged = name !== 'worker'
   const outputs = isMerged
-    ? await mergeStart(outputFiles, metafile, { banner: BANNER, build })
+    ? await inlineEagerChunks(outputFiles, metafile, { banner: BANNER, build })
     : outputFiles
   const files = outputs.map(({ path: file, contents }) => ({ name: path.basename(file), contents }))
   return {

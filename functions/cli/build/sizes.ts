@@ -1,7 +1,7 @@
 import path from 'node:path'
 import type { Metafile } from 'esbuild'
 import type { NewBundle } from './folders.ts'
-import { reachedFrom } from './merge-start.ts'
+import { reachedFrom } from './inline-chunks.ts'
 
 /** Bytes of minified code on disk. Only `deploymentBytes` includes the embedded deployment. */
 export interface BundleSizes {

@@ -60,7 +60,7 @@ async function run(io: Io, expression: string | undefined, options: CelOptions):
   const minor = options.kubernetes === undefined ? {} : { minor: minorOf(options.kubernetes) }
   const files = filesOf(options)
   if (expression === undefined) {
-    refuseWithout(options, files)
+    rejectUnusedOptions(options, files)
     const session = await CelSession.open({ now: Date.now, ...minor })
     return answerLines(io, session, options.profile)
   }
@@ -84,7 +84,7 @@ function filesOf(options: CelOptions): Files {
 }
 
 /** Rejects options that would have no effect in NDJSON mode, where each line has its inputs. */
-function refuseWithout({ output, ...options }: CelOptions, files: Files): void {
+function rejectUnusedOptions({ output, ...options }: CelOptions, files: Files): void {
   if (files.length > 0 || options.var.length > 0 || output !== 'text') {
     throw invalid('inputs, --var and --output go with an expression; NDJSON lines bring their own')
   }

@@ -119,8 +119,8 @@ export class CelSession {
   #runPolicy(request: PolicyRequest): CelAnswer {
     const { profile, expr, variables, input } = request
     const key = JSON.stringify([profile, variables])
-    const scope = kept(this.#scopes, key, () => this.#scope(request))
-    const compiled = kept(this.#compiled, JSON.stringify([key, expr]), () =>
+    const scope = cached(this.#scopes, key, () => this.#scope(request))
+    const compiled = cached(this.#compiled, JSON.stringify([key, expr]), () =>
       this.#compile(profile, compile(expr, scope.environment), expr),
     )
     if ('record' in compiled) return { ...compiled, variables: scope.faulty }
@@ -165,13 +165,13 @@ export class CelSession {
 
   #runSpec(request: SpecRequest): CelAnswer {
     const { bindings, ...rest } = request
-    const compiled = kept(this.#compiled, JSON.stringify(rest), () => this.#compileSpec(request))
+    const compiled = cached(this.#compiled, JSON.stringify(rest), () => this.#compileSpec(request))
     if ('record' in compiled) return { ...compiled, variables: [] }
     return answerOf(compiled.type, compiled.program.evaluate(bindings), {})
   }
 
   #compileSpec({ expr, vars, container, functions, ...how }: SpecRequest): Compiled {
-    const base = kept(this.#specEnvironments, JSON.stringify([container, functions]), () =>
+    const base = cached(this.#specEnvironments, JSON.stringify([container, functions]), () =>
       declaring(() => specEnvironment({ container, functions })),
     )
     const environment = declaring(() => base.extend(vars))
@@ -205,7 +205,7 @@ export class CelSession {
 }
 
 /** Memoises `make` under `key`, unless the key is unusually long. */
-function kept<T>(cache: Cache<T>, key: string, make: () => T): T {
+function cached<T>(cache: Cache<T>, key: string, make: () => T): T {
   const known = cache.get(key, 0)
   if (known !== undefined) return known
   const made = make()

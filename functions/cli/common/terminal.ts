@@ -1,9 +1,9 @@
 /** The SGR colour and weight sequences that picocolors emits; "conceal" is not among them. */
-const OURS = '\u001b\\[(?:0|1|2|22|39|49|3[0-7]|9[0-7])m'
+const COLOR_SEQUENCE = '\u001b\\[(?:0|1|2|22|39|49|3[0-7]|9[0-7])m'
 /** Characters that terminals interpret: control characters and bidirectional overrides. */
-const ACTED_ON =
+const CONTROL_CHARACTER =
   '[\\u0000-\\u0008\\u000b\\u000c\\u000e-\\u001f\\u007f-\\u009f\\u202a-\\u202e\\u2066-\\u2069]|\\r(?!\\n)'
-const EITHER = new RegExp(`(${OURS})|${ACTED_ON}`, 'gu')
+const EITHER = new RegExp(`(${COLOR_SEQUENCE})|${CONTROL_CHARACTER}`, 'gu')
 
 /**
  * Escapes terminal control characters other than this program's colours. Names and messages come

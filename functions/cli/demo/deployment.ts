@@ -7,10 +7,10 @@ import { ISSUER, type LocalSigstore, SUBJECT } from '#functions/local/sigstore/a
 import { AdmissionError } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { hashOf } from '../common/token.ts'
-import { builtImages } from './built-images.ts'
-import { EXCUSED_POLICY, exceptionTexts } from './excuses.ts'
+import { EXCUSED_POLICY, exceptionTexts } from './exceptions.ts'
 import { POLICY_FILE, POLICY_TEXT } from './policy.ts'
-import { REVIEWED_POLICY, reviewed } from './reviewed.ts'
+import { provenancePolicy } from './provenance-policy.ts'
+import { REVIEWED_POLICY, reviewPolicy } from './review-policy.ts'
 
 /**
  * The demo's policies: the shipped example, its Audit, Warn, keyless, exception and image review
@@ -27,7 +27,7 @@ export type PolicyName =
 export type ClusterName = 'prod-eu' | 'prod-us'
 
 /** The emulators and tokens that the demo's config refers to. */
-export interface Surroundings {
+export interface DemoServices {
   registryHost: string
   kms: { url: string; region: string }
   sigstore: LocalSigstore
@@ -38,8 +38,8 @@ export interface Surroundings {
  * The deployment the demo's functions run: policies and config, loaded and checked. The
  * policy is the one that ships, with its key reference pointed at the local KMS.
  */
-export async function demoDeployment(surroundings: Surroundings): Promise<Deployment> {
-  const { kms, sigstore } = surroundings
+export async function demoDeployment(services: DemoServices): Promise<Deployment> {
+  const { kms, sigstore } = services
   const host = new URL(kms.url).host
   const text = POLICY_TEXT.replaceAll('awskms:///', `awskms://${host}/`)
   const files = [
@@ -47,9 +47,9 @@ export async function demoDeployment(surroundings: Surroundings): Promise<Deploy
     { name: 'audit.yaml', text: variant(text, 'signed-images-audit', 'Audit') },
     { name: 'warn.yaml', text: variant(text, 'signed-images-warn', 'Warn') },
     { name: 'keyless.yaml', text: keyless(text) },
-    { name: 'built.yaml', text: builtImages(MIRROR) },
+    { name: 'built.yaml', text: provenancePolicy(MIRROR) },
     { name: 'excused.yaml', text: variant(text, EXCUSED_POLICY, 'Deny') },
-    { name: 'reviewed.yaml', text: reviewed(text) },
+    { name: 'reviewed.yaml', text: reviewPolicy(text) },
     { name: 'exceptions.yaml', text: exceptionTexts() },
   ]
   const loaded = await loadPolicies(files, {
@@ -63,7 +63,7 @@ export async function demoDeployment(surroundings: Surroundings): Promise<Deploy
     const faults = loaded.faults.map(toFault)
     throw new AdmissionError('POLICY_INVALID', `${POLICY_FILE} does not load`, { faults })
   }
-  const config = await demoConfig(surroundings, host)
+  const config = await demoConfig(services, host)
   return createDeployment(config, loaded.policies)
 }
 
@@ -89,7 +89,7 @@ function keyless(text: string): string {
     .replaceAll('signed by the release key', 'signed by the release workflow')
 }
 
-async function demoConfig({ registryHost, kms, tokens }: Surroundings, kmsHost: string) {
+async function demoConfig({ registryHost, kms, tokens }: DemoServices, kmsHost: string) {
   const clusters = await Promise.all(
     Object.entries(tokens).map(async ([name, token]) => ({
       name,

@@ -14,7 +14,7 @@ import { type DemoImage, pinnedReference } from './images.ts'
 import { pod } from './pod.ts'
 
 /** An admitted Pod with its seal, and its image: the forger's template. */
-export interface Model {
+export interface SealedPod {
   object: JsonObject
   image: DemoImage
 }
@@ -26,11 +26,11 @@ const LIFETIME_MS = 120_000
  * A Pod with an unsigned image and forged annotations: a passing outcome, and a seal with valid
  * version, key id, facts, context and times, but a MAC under the forger's own key.
  */
-export function forgedPod(name: string, image: DemoImage, model: Model): JsonObject {
-  const [, kid = '', body = ''] = annotationOf(model.object, SEAL)?.split('.') ?? []
+export function forgedPod(name: string, image: DemoImage, original: SealedPod): JsonObject {
+  const [, kid = '', body = ''] = annotationOf(original.object, SEAL)?.split('.') ?? []
   const text = fromUtf8(fromBase64Url(body) ?? new Uint8Array())
-    .replaceAll(pinnedReference(model.image), pinnedReference(image))
-    .replaceAll(model.image.digest, image.digest)
+    .replaceAll(pinnedReference(original.image), pinnedReference(image))
+    .replaceAll(original.image.digest, image.digest)
   const { outcomes } = decodeBody(utf8(text))
   const object = pod({ name, image: pinnedReference(image) })
   const context = sealContext(

@@ -1,7 +1,7 @@
 import type { Admission, ChainStage, WebhookCall } from '#functions/local/apiserver/server.ts'
 import { type DemoImage, pinnedReference } from './images.ts'
 import { imagesOf } from './pod.ts'
-import { type Stage, type Staged, VALIDATING } from './stage.ts'
+import { type DemoAdmission, type Stage, VALIDATING } from './stage.ts'
 
 /** One or more submissions to the API server, each with assertions on its outcome. */
 export interface Scenario {
@@ -15,7 +15,7 @@ export interface Scenario {
 export interface Act {
   /** A human-readable description of the submission. */
   sent: string
-  admission: Staged
+  admission: DemoAdmission
   checks: readonly Assertion[]
 }
 
@@ -102,13 +102,13 @@ export function offline(admission: Admission, phase: ChainStage): Assertion {
 }
 
 /** Asserts that validate opened the seal and made no registry request. */
-export function sealCounts(admission: Staged): Assertion {
+export function sealAccepted(admission: DemoAdmission): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry
   return { what: 'the seal counts', holds: admission.seal === 'open' && requests === 0 }
 }
 
 /** Asserts that validate refused the seal and queried the registry itself. */
-export function sealRefused(admission: Staged): Assertion {
+export function sealRefused(admission: DemoAdmission): Assertion {
   const requests = callOf(admission, 'validate')?.used.registry ?? 0
   const refused = admission.seal?.startsWith('refused: ') ?? false
   return { what: 'the seal is refused, the image verified live', holds: refused && requests > 0 }

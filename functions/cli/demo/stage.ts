@@ -57,12 +57,12 @@ export interface Stage {
   attest(image: DemoImage, predicateType: string, predicate: JsonValue): Promise<void>
   withdraw(image: DemoImage): void
   /** Submits an object to the API server as CREATE. */
-  create(object: JsonObject, route?: SubmissionRoute): Promise<Staged>
+  create(object: JsonObject, route?: SubmissionRoute): Promise<DemoAdmission>
   close(): Promise<void>
 }
 
 /** An admission with the seal status that validate logged: `open`, `absent`, `refused: …`. */
-export type Staged = Admission & { readonly seal: string | undefined }
+export type DemoAdmission = Admission & { readonly seal: string | undefined }
 
 export const MUTATING = 'mutate.countersign.dev'
 export const VALIDATING = 'validate.countersign.dev'
@@ -116,7 +116,7 @@ async function openOn(
   const warm = await built.start()
   const meter = () => ({ registry: registry.requests.length, KMS: total(kms.calls) })
 
-  async function create(object: JsonObject, route: SubmissionRoute = {}): Promise<Staged> {
+  async function create(object: JsonObject, route: SubmissionRoute = {}): Promise<DemoAdmission> {
     const functions = route.cold ? await built.start(route) : warm
     const webhooks = webhooksOf(functions, tokens[route.cluster ?? 'prod-eu'], route)
     const server = createApiServer({ ca: certificates.ca, ...webhooks, now: Date.now, meter })

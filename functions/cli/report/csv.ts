@@ -1,5 +1,5 @@
 import { messageOf } from './documents.ts'
-import { placeOf, type Result } from './fold.ts'
+import { type Result, resourceName } from './fold.ts'
 
 const COLUMNS = [
   'time',
@@ -42,7 +42,7 @@ function cellOf(
     case 'subresource':
       return result.resource[column] ?? ''
     case 'name':
-      return placeOf(result)
+      return resourceName(result)
     case 'result':
       return result.status
     case 'image':

@@ -2,7 +2,7 @@ import { nodeHash } from '#functions/platform/hash-node.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { EventResource } from '#shared/report/event.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
-import { placeOf, type Result, summaryOf } from './fold.ts'
+import { type Result, resourceName, summaryOf } from './fold.ts'
 
 /** The two APIs of reports. */
 export type ReportApi = 'policyreport' | 'openreports'
@@ -60,7 +60,7 @@ function byResource(results: readonly Result[]): Result[][] {
 
 function identityOf(result: Result): string {
   const { group, kind, namespace = '' } = result.resource
-  return JSON.stringify([result.cluster, group, kind, namespace, placeOf(result)])
+  return JSON.stringify([result.cluster, group, kind, namespace, resourceName(result)])
 }
 
 function reportOf(api: ReportApi, results: readonly Result[]): Record<string, unknown> {
@@ -99,7 +99,7 @@ function scopeOf(result: Result, namespace: string | undefined) {
   return {
     apiVersion: group === '' ? version : `${group}/${version}`,
     kind,
-    name: placeOf(result),
+    name: resourceName(result),
     ...(namespace !== undefined && { namespace }),
     ...(uid !== undefined && result.verdict === 'allow' && { uid }),
   }

@@ -73,7 +73,7 @@ export class Fold {
     const left = [...this.#results.values()].filter(
       ({ time, keys }) => !keys.some((key) => (this.#ended.get(key) ?? -Infinity) >= time),
     )
-    return left.map(({ result }) => result).sort(byPlace)
+    return left.map(({ result }) => result).sort(byResourceAndPolicy)
   }
 
   #isWanted({ cluster, policy }: PolicyEvent, time: number): boolean {
@@ -86,19 +86,19 @@ export class Fold {
   }
 
   #keep(result: Result, time: number): void {
-    const key = keyOf(result, placeOf(result))
+    const key = keyOf(result, resourceName(result))
     const known = this.#results.get(key)
     if (known !== undefined && known.time > time) return
     this.#results.set(key, { result, time, keys: [key, resourceKey(result)] })
-    this.#demandRoom()
+    this.#checkLimit()
   }
 
   #end(key: string, time: number): void {
     this.#ended.set(key, Math.max(time, this.#ended.get(key) ?? time))
-    this.#demandRoom()
+    this.#checkLimit()
   }
 
-  #demandRoom(): void {
+  #checkLimit(): void {
     const { maxResults = MAX_REPORT_RESULTS } = this.#options
     if (this.#results.size <= maxResults && this.#ended.size <= maxResults) return
     const message = `more than ${maxResults} results; take fewer with --since, --cluster or --policy`
@@ -114,19 +114,19 @@ export function summaryOf(results: readonly Pick<Result, 'status'>[]): Record<Ev
 }
 
 /** Maximum number of images in the name of an image review. */
-const MAX_PLACE_IMAGES = 5
+const MAX_NAME_IMAGES = 5
 
 /**
  * The name of a resource in reports. Controllers retry denied objects under new names, so these are
  * merged as `<generateName>*`. An image review has no name and is identified by its images.
  */
-export function placeOf(event: PolicyEvent): string {
+export function resourceName(event: PolicyEvent): string {
   const { phase, verdict, resource } = event
   const { name = '', generateName } = resource
   if (phase === 'image-review') {
     const images = imagesIn(event)
-    const more = images.length - MAX_PLACE_IMAGES
-    return images.slice(0, MAX_PLACE_IMAGES).join(', ') + (more > 0 ? ` and ${more} more` : '')
+    const more = images.length - MAX_NAME_IMAGES
+    return images.slice(0, MAX_NAME_IMAGES).join(', ') + (more > 0 ? ` and ${more} more` : '')
   }
   return generateName && (verdict === 'deny' || name === '') ? `${generateName}*` : name
 }
@@ -142,19 +142,19 @@ function imagesIn({ images }: PolicyEvent): string[] {
   return [...new Set(images.map(({ image }) => image))].sort()
 }
 
-function keyOf(result: Result, place: string): string {
+function keyOf(result: Result, name: string): string {
   const { cluster, resource, policy, autogen, phase } = result
   const { group, kind, namespace, subresource } = resource
-  const at = phase === 'image-review' ? imagesIn(result) : place
+  const at = phase === 'image-review' ? imagesIn(result) : name
   return JSON.stringify([cluster, group, kind, namespace, at, subresource, policy, autogen])
 }
 
 function resourceKey(event: PolicyEvent): string {
   const { group, kind, namespace } = event.resource
-  return JSON.stringify([event.cluster, group, kind, namespace, placeOf(event)])
+  return JSON.stringify([event.cluster, group, kind, namespace, resourceName(event)])
 }
 
-function byPlace(a: Result, b: Result): number {
+function byResourceAndPolicy(a: Result, b: Result): number {
   const [left, right] = [orderOf(a), orderOf(b)]
   for (const [index, part] of left.entries()) {
     const other = right[index] ?? ''
@@ -166,5 +166,5 @@ function byPlace(a: Result, b: Result): number {
 function orderOf(result: Result): string[] {
   const { cluster, resource, policy, autogen = '' } = result
   const { namespace = '', kind, group, subresource = '' } = resource
-  return [cluster, namespace, kind, group, placeOf(result), subresource, policy, autogen]
+  return [cluster, namespace, kind, group, resourceName(result), subresource, policy, autogen]
 }

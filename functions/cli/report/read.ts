@@ -1,5 +1,5 @@
 import type { PolicyEvent } from '#shared/report/event.ts'
-import { isEvent } from './check.ts'
+import { isEvent } from './event-guard.ts'
 
 /** The events in a log line, and the number of records that claim to be one but are malformed. */
 export interface LineEvents {

@@ -1,6 +1,6 @@
 import { packageVersion } from '../common/package.ts'
 import { messageOf } from './documents.ts'
-import { placeOf, type Result } from './fold.ts'
+import { type Result, resourceName } from './fold.ts'
 import { resourceText } from './text.ts'
 
 /** SARIF 2.1.0, written piece by piece: a rule for every policy, a result for every resource. */
@@ -67,7 +67,7 @@ function severityOf({ status, action }: Result): { kind: string; level: string }
 
 function uriOf(result: Result): string {
   const { namespace, kind, group } = result.resource
-  const parts = [result.cluster, namespace, group, kind, placeOf(result)]
+  const parts = [result.cluster, namespace, group, kind, resourceName(result)]
   const segments = parts.filter((part): part is string => part !== undefined && part !== '')
   return segments.map((part) => encodeURIComponent(part.replaceAll(/\p{Cs}/gu, '\uFFFD'))).join('/')
 }

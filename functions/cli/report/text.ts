@@ -1,5 +1,5 @@
 import type { Io } from '../common/io.ts'
-import { placeOf, type Result, summaryOf } from './fold.ts'
+import { type Result, resourceName, summaryOf } from './fold.ts'
 
 /** Statuses that `--format text` lists; passes and skips are only counted. */
 const LISTED: readonly Result['status'][] = ['fail', 'error', 'warn']
@@ -7,7 +7,7 @@ const LISTED: readonly Result['status'][] = ['fail', 'error', 'warn']
 /** Formats a resource as `prod/shop/Deployment/web`, followed by any subresource. */
 export function resourceText(result: Result): string {
   const { namespace, kind, subresource } = result.resource
-  const parts = [result.cluster, namespace, kind, placeOf(result), subresource]
+  const parts = [result.cluster, namespace, kind, resourceName(result), subresource]
   return parts.filter(Boolean).join('/')
 }
 

@@ -10,10 +10,10 @@ import { clusterOf } from './cluster.ts'
 import { findTests, TEST_FILE, type TestDocument } from './document.ts'
 import type { Inputs } from './inputs.ts'
 import { layoutFetch } from './layouts.ts'
-import { liveFor, NO_FETCH, vaultOf } from './live.ts'
+import { kmsSettingsOf, liveFor, NO_FETCH } from './live.ts'
 import { recordingFetch } from './record.ts'
 import { testText, toJunit, totalsOf } from './report.ts'
-import { type Ran, runTest } from './run.ts'
+import { runTest, type TestRun } from './run.ts'
 
 const FORMATS = ['text', 'json', 'junit'] as const
 
@@ -56,9 +56,9 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   const files = await findTests(paths.length > 0 ? paths : ['.'], options.fileName)
   const named = options.config ?? (existsSync(DEFAULT_CONFIG) ? DEFAULT_CONFIG : undefined)
   const read = named === undefined ? undefined : await readConfig(named)
-  const load = read?.policyOptions ?? (await usualOptions(io.env))
+  const load = read?.policyOptions ?? (await defaultLoadOptions(io.env))
   const { pin = false, strict = false } = options
-  const tests: Ran[] = []
+  const tests: TestRun[] = []
   const notes = new Set<string>()
   for (const file of files) {
     const engine = engineFor(io, options, read, notes)
@@ -72,9 +72,9 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
 }
 
 /** Without a config, keys and trusted roots are those that `countersign verify` would use. */
-async function usualOptions(env: Io['env']): Promise<LoadOptions> {
+async function defaultLoadOptions(env: Io['env']): Promise<LoadOptions> {
   const trust = await loadTrust([], '', Date.now())
-  const { region, vault } = vaultOf(env)
+  const { region, vault } = kmsSettingsOf(env)
   return {
     ...trust.options,
     ...(region !== undefined && { kmsRegion: region }),
@@ -88,15 +88,15 @@ function engineFor(
   read: ConfigFiles | undefined,
   notes: Set<string>,
 ) {
-  return async (about: TestDocument, { existing }: Inputs) => {
-    const { at } = about
+  return async (document: TestDocument, { existing }: Inputs) => {
+    const { at } = document
     const now = at === undefined ? Date.now : () => at
     const {
       live,
       http,
       notes: told,
     } = await liveFor({
-      fetch: fetchFor(options, about),
+      fetch: fetchFor(options, document),
       env: io.env,
       config: read?.config,
       plainHttp: options.plainHttp ?? [],
@@ -110,14 +110,14 @@ function engineFor(
   }
 }
 
-function fetchFor({ offline, record, registry }: TestOptions, about: TestDocument): FetchPort {
+function fetchFor({ offline, record, registry }: TestOptions, document: TestDocument): FetchPort {
   const world: FetchPort = offline ? NO_FETCH : (url, init) => fetch(url, init)
   const recorded = record === undefined ? world : recordingFetch(record, world)
-  const folder = registry ?? about.registry
+  const folder = registry ?? document.registry
   return folder === undefined || record !== undefined ? recorded : layoutFetch(folder, recorded)
 }
 
-function rendered(io: Io, output: TestOptions['output'], tests: readonly Ran[]): string {
+function rendered(io: Io, output: TestOptions['output'], tests: readonly TestRun[]): string {
   switch (output) {
     case 'json':
       return `${JSON.stringify({ ...totalsOf(tests), tests }, null, 2)}\n`

@@ -17,7 +17,7 @@ export interface Row {
 }
 
 /** A resource with the results of the policies on it. */
-export interface Judged {
+export interface JudgedResource {
   object: JsonObject
   /** The file name, for a JSON payload. */
   name?: string
@@ -25,27 +25,27 @@ export interface Judged {
 }
 
 /** A test's policies and actual results, against which its expectations are compared. */
-export interface Trial {
+export interface TestEvaluation {
   /** Keys of the policies that were tested: `name`, `namespace/name`. */
   keys: readonly string[]
   /** Names of policies of other kinds in the same files. */
   others: ReadonlySet<string>
   /** Keys of policies whose failures are only warnings (`policies.kyverno.io/scored: "false"`). */
   unscored: ReadonlySet<string>
-  judged: readonly Judged[]
+  judged: readonly JudgedResource[]
   /** A resource that the policy does not match satisfies neither `pass` nor `skip`. */
   strict: boolean
 }
 
 /** True if the expected result refers to a policy that is not an image policy. */
-export function isOfAnother(result: ExpectedResult, { keys, others }: Trial): boolean {
+export function isForOtherKind(result: ExpectedResult, { keys, others }: TestEvaluation): boolean {
   if (OTHER_FLAGS.some((flag) => result[flag] === true)) return true
   if (result.isImageValidatingPolicy === true) return false
   return keysNamed(result, keys).length === 0 && others.has(result.policy)
 }
 
 /** Compares one expected result. Returns at least one row, so that an unknown name fails. */
-export function rowsOf(result: ExpectedResult, trial: Trial): Row[] {
+export function rowsOf(result: ExpectedResult, evaluation: TestEvaluation): Row[] {
   const expected = result.result ?? result.status ?? 'pass'
   const nothing = (message: string, resource = '-'): Row => ({
     policy: result.policy,
@@ -60,28 +60,28 @@ export function rowsOf(result: ExpectedResult, trial: Trial): Row[] {
   )
   if (unsupported !== undefined)
     return [nothing(`${unsupported} is not supported for image policies`)]
-  const keys = keysNamed(result, trial.keys)
+  const keys = keysNamed(result, evaluation.keys)
   if (keys.length === 0) {
     return [
       nothing(
-        `no image policy of the test is named ${result.policy}; it has ${trial.keys.join(', ') || 'none'}`,
+        `no image policy of the test is named ${result.policy}; it has ${evaluation.keys.join(', ') || 'none'}`,
       ),
     ]
   }
   const wanted = selectorsOf(result)
   const rows = wanted.flatMap(({ text, matches }) => {
-    const found = trial.judged.filter(matches)
+    const found = evaluation.judged.filter(matches)
     if (found.length === 0) return [nothing(`no resource of the test is ${text}`, text)]
-    return keys.flatMap((key) => found.map((each) => rowOf(key, each, expected, trial)))
+    return keys.flatMap((key) => found.map((each) => rowOf(key, each, expected, evaluation)))
   })
   return rows.length > 0 ? rows : [nothing('the test has no resources')]
 }
 
 function rowOf(
   key: string,
-  judged: Judged,
+  judged: JudgedResource,
   expected: ExpectedStatus,
-  { strict, unscored }: Trial,
+  { strict, unscored }: TestEvaluation,
 ): Row {
   const about = { policy: key, resource: nameOf(judged), expected }
   const verdict = judged.verdicts.find(({ policy }) => policy === key)
@@ -102,13 +102,13 @@ function keysNamed({ policy, namespace }: ExpectedResult, keys: readonly string[
 
 interface Selector {
   text: string
-  matches: (judged: Judged) => boolean
+  matches: (judged: JudgedResource) => boolean
 }
 
 /** Selects an expected result's resources: those it lists, or else all of its kind. */
 function selectorsOf(result: ExpectedResult): Selector[] {
   const { kind, resources = [], resourceSpecs = [], resource } = result
-  const isKind = ({ object, name }: Judged) =>
+  const isKind = ({ object, name }: JudgedResource) =>
     kind === undefined || kind === '' || name !== undefined || textAt(object, 'kind') === kind
   const named = [...resources, ...(resource === undefined ? [] : [resource])].map(
     (text): Selector => ({
@@ -126,7 +126,7 @@ function selectorsOf(result: ExpectedResult): Selector[] {
   return all.length > 0 ? all : [{ text: kind ?? 'resource', matches: isKind }]
 }
 
-function isNamed({ object, name: file }: Judged, text: string): boolean {
+function isNamed({ object, name: file }: JudgedResource, text: string): boolean {
   const metadata = metadataOf(object)
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName')
   const namespace = textAt(metadata, 'namespace') ?? 'default'
@@ -149,7 +149,7 @@ function fits(
   )
 }
 
-function nameOf({ object, name: file }: Judged): string {
+function nameOf({ object, name: file }: JudgedResource): string {
   if (file !== undefined) return file
   const metadata = metadataOf(object)
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName') ?? '-'

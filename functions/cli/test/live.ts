@@ -14,7 +14,7 @@ import { createVerifier } from '#shared/signature/verify.ts'
 import { readDockerLogins } from '../common/docker-config.ts'
 
 /** How tests reach registries and key services. */
-export interface Reach {
+export interface TestClientOptions {
   fetch: FetchPort
   env: Readonly<Record<string, string | undefined>>
   /** If present, supplies registry credentials and service addresses. */
@@ -26,7 +26,7 @@ export interface Reach {
 }
 
 /** The clients that policies are evaluated with, and warnings for the user. */
-export interface Reached {
+export interface TestClients {
   live: Live
   /** Absent if policies may not make HTTP calls. */
   http?: HttpClient
@@ -36,8 +36,8 @@ export interface Reached {
 /**
  * Creates registry client, verifier and HTTP client. Throws `CONFIG_INVALID` for invalid logins.
  */
-export async function liveFor(reach: Reach): Promise<Reached> {
-  const { fetch, env, config, offline, now, plainHttp } = reach
+export async function liveFor(options: TestClientOptions): Promise<TestClients> {
+  const { fetch, env, config, offline, now, plainHttp } = options
   const platform: Platform = {
     env,
     fetch,
@@ -59,7 +59,7 @@ export async function liveFor(reach: Reach): Promise<Reached> {
   }
   const logins = offline ? ANONYMOUS : await readDockerLogins(env)
   const { credentials } = logins
-  const kms = config?.kms ?? vaultOf(env)
+  const kms = config?.kms ?? kmsSettingsOf(env)
   const live: Live = {
     registry: createRegistryClient({
       fetch,
@@ -85,7 +85,7 @@ export async function liveFor(reach: Reach): Promise<Reached> {
 }
 
 /** The AWS region and Vault address from the environment, as `countersign verify` reads them. */
-export function vaultOf(env: EnvVars): { region?: string; vault?: { address: string } } {
+export function kmsSettingsOf(env: EnvVars): { region?: string; vault?: { address: string } } {
   const region = env.AWS_REGION ?? env.AWS_DEFAULT_REGION
   const address = env.VAULT_ADDR
   return {

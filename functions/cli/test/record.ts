@@ -9,7 +9,7 @@ const DIGEST = /^sha256:[0-9a-f]{64}$/
 const INDEX = 'application/vnd.oci.image.index.v1+json'
 
 /** Where a response body is to be stored. */
-interface Wanted {
+interface Destination {
   root: string
   /** For a manifest, the tag or digest that was requested. */
   reference?: string
@@ -21,30 +21,33 @@ interface Wanted {
  */
 export function recordingFetch(folder: string, fetch: FetchPort): FetchPort {
   /** Redirected downloads by digest; the later response is recognised by hashing its body. */
-  const elsewhere = new Map<string, Wanted>()
+  const redirected = new Map<string, Destination>()
   let writing = Promise.resolve()
   return async (address, init) => {
     const response = await fetch(address, init)
-    const asked = wantedBy(folder, address)
+    const asked = destinationOf(folder, address)
     const isBody = response.status === 200 && init.method !== 'HEAD' && init.method !== 'POST'
     if (asked !== undefined && response.status >= 300 && response.status < 400) {
-      elsewhere.set(asked.digest ?? '', asked)
+      redirected.set(asked.digest ?? '', asked)
     }
-    if (!isBody || (asked === undefined && elsewhere.size === 0)) return response
+    if (!isBody || (asked === undefined && redirected.size === 0)) return response
     const bytes = Buffer.from(await response.arrayBuffer())
     const digest = `sha256:${createHash('sha256').update(bytes).digest('hex')}`
-    const wanted = asked ?? elsewhere.get(digest)
-    if (wanted !== undefined) {
+    const destination = asked ?? redirected.get(digest)
+    if (destination !== undefined) {
       const type = response.headers.get('content-type') ?? ''
       // Serialise writes, because each one reads and rewrites the layout's index.
-      writing = writing.then(() => keep(wanted, { digest, bytes, type }))
+      writing = writing.then(() => store(destination, { digest, bytes, type }))
       await writing
     }
     return new Response(bytes, { status: response.status, headers: response.headers })
   }
 }
 
-function wantedBy(folder: string, address: string): (Wanted & { digest?: string }) | undefined {
+function destinationOf(
+  folder: string,
+  address: string,
+): (Destination & { digest?: string }) | undefined {
   const url = new URL(address)
   const [, repository, kind, reference = ''] = ROUTE.exec(url.pathname) ?? []
   if (repository === undefined) return undefined
@@ -56,8 +59,8 @@ function wantedBy(folder: string, address: string): (Wanted & { digest?: string 
   }
 }
 
-async function keep(
-  { root, reference }: Wanted,
+async function store(
+  { root, reference }: Destination,
   { digest, bytes, type }: { digest: string; bytes: Buffer; type: string },
 ): Promise<void> {
   const blobs = path.join(root, 'blobs', 'sha256')

@@ -1,7 +1,7 @@
 import type { Io } from '../common/io.ts'
 import { faultList } from '../common/output.ts'
 import type { Row } from './judge.ts'
-import type { Ran } from './run.ts'
+import type { TestRun } from './run.ts'
 
 /** Counts across all tests. */
 export interface Totals {
@@ -16,7 +16,7 @@ export interface Totals {
 }
 
 /** Counts rows and tests. */
-export function totalsOf(tests: readonly Ran[]): Totals {
+export function totalsOf(tests: readonly TestRun[]): Totals {
   const rows = tests.flatMap((test) => test.rows)
   return {
     passed: rows.filter(({ ok }) => ok).length,
@@ -28,7 +28,7 @@ export function totalsOf(tests: readonly Ran[]): Totals {
 }
 
 /** Text output: a line per row, with the reason for each mismatch. */
-export function testText(io: Io, tests: readonly Ran[]): string {
+export function testText(io: Io, tests: readonly TestRun[]): string {
   const { bold, dim, red } = io.colors
   const parts = tests.map(({ title, file, rows, others, error, faults = [] }) => {
     const head = `${bold(title)} ${dim(file)}\n`
@@ -55,7 +55,7 @@ function table(io: Io, rows: readonly Row[]): string {
     .join('')
 }
 
-function totalText(io: Io, tests: readonly Ran[]): string {
+function totalText(io: Io, tests: readonly TestRun[]): string {
   const { green, red } = io.colors
   const { passed, failed, excluded, errors, skipped } = totalsOf(tests)
   const without =
@@ -74,7 +74,7 @@ function count(number: number, what: string): string {
 }
 
 /** The tests as JUnit XML: a suite for each test file, a case for each row. */
-export function toJunit(tests: readonly Ran[]): string {
+export function toJunit(tests: readonly TestRun[]): string {
   const suites = tests.map((test) => {
     const failures = test.rows.filter(({ ok }) => !ok).length
     const errors = test.error === undefined ? 0 : 1

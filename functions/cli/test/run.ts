@@ -11,11 +11,11 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { readTest, type TestDocument } from './document.ts'
 import { TestEngine } from './engine.ts'
 import { type Inputs, readInputs } from './inputs.ts'
-import { isOfAnother, type Judged, type Row, rowsOf } from './judge.ts'
+import { isForOtherKind, type JudgedResource, type Row, rowsOf } from './judge.ts'
 import { creationOf, payloadOf } from './requests.ts'
 
 /** The outcome of one test file. */
-export interface Ran {
+export interface TestRun {
   file: string
   title: string
   rows: readonly Row[]
@@ -41,7 +41,7 @@ export interface RunOptions {
 }
 
 /** Runs one test file. Errors in it or its inputs are returned in `error`, not thrown. */
-export async function runTest(file: string, options: RunOptions): Promise<Ran> {
+export async function runTest(file: string, options: RunOptions): Promise<TestRun> {
   let title = file
   try {
     const test = await readTest(file)
@@ -64,9 +64,9 @@ export async function runTest(file: string, options: RunOptions): Promise<Ran> {
 async function rowsOfTest(
   test: TestDocument,
   { load, engine, pin, strict, signal }: RunOptions,
-): Promise<Pick<Ran, 'rows' | 'others' | 'error'>> {
+): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test)
-  const found = namesIn(inputs)
+  const found = classifyPolicies(inputs)
   const options = await engine(test, inputs)
   const policies = await policiesOf(inputs, { ...load, now: options.now() })
   const judged = await judgeAll(
@@ -77,11 +77,11 @@ async function rowsOfTest(
     { pin },
   )
   const keys = [...new Set(policies.map(policyKey))]
-  const trial = { keys, others: found.others, unscored: found.unscored, judged, strict }
+  const evaluation = { keys, others: found.others, unscored: found.unscored, judged, strict }
   const results = test.results ?? []
-  const ours = results.filter((result) => !isOfAnother(result, trial))
+  const ours = results.filter((result) => !isForOtherKind(result, evaluation))
   const others = results.length - ours.length
-  const rows = ours.flatMap((result) => rowsOf(result, trial))
+  const rows = ours.flatMap((result) => rowsOf(result, evaluation))
   if (rows.length > 0 || (others > 0 && policies.length === 0)) return { rows, others }
   const error =
     'the test expects nothing of any image policy, so that it would pass whatever they do'
@@ -112,17 +112,17 @@ async function judgeAll(
   json: ReadonlySet<string>,
   engineOf: (policies: readonly CompiledPolicy[]) => TestEngine,
   how: { pin: boolean },
-): Promise<Judged[]> {
+): Promise<JudgedResource[]> {
   const isJson = (policy: CompiledPolicy) => json.has(policyKey(policy))
   const engine = engineOf(policies.filter((policy) => !isJson(policy)))
-  const judged: Judged[] = []
+  const judged: JudgedResource[] = []
   for (const object of resources) {
     const request = creationOf(object, userInfo)
     judged.push({ object, verdicts: await engine.evaluate(request, how) })
   }
   if (payload !== undefined) {
     const { name, value: object } = payload
-    const payloads = engineOf(policies.filter(isJson).map(aboutEverything))
+    const payloads = engineOf(policies.filter(isJson).map(matchingEverything))
     const verdicts = await payloads.evaluate(payloadOf(object), { pin: false })
     judged.push({ object, name, verdicts })
   }
@@ -130,13 +130,13 @@ async function judgeAll(
 }
 
 /** Makes a JSON-mode policy match any payload; its match constraints only apply to requests. */
-function aboutEverything(policy: CompiledPolicy): CompiledPolicy {
+function matchingEverything(policy: CompiledPolicy): CompiledPolicy {
   const all = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }
   return { ...policy, matchConstraints: { resourceRules: [all], excludeResourceRules: [] } }
 }
 
 /** Keys of JSON-mode, unscored and non-image policies, which compiled policies do not record. */
-function namesIn({ policies }: Inputs) {
+function classifyPolicies({ policies }: Inputs) {
   const json = new Set<string>()
   const unscored = new Set<string>()
   const others = new Set<string>()

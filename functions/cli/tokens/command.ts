@@ -72,7 +72,7 @@ async function issue(cli: Cli, options: TokenOptions): Promise<ExitCode> {
     yaml,
     config,
     token,
-    next: `Deploy, then apply what ${applied(config, options)} writes.`,
+    next: `Deploy, then apply what ${webhooksInvocation(config, options)} writes.`,
   })
   return 0
 }
@@ -89,7 +89,7 @@ async function rotate(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   }
   const token = newToken()
   const config = await setHashes(yaml, cluster, [...hashes, await hashOf(token)])
-  const next = `Deploy, apply what ${applied(config, options)} writes, then \`countersign tokens revoke --cluster ${options.cluster}\`.`
+  const next = `Deploy, apply what ${webhooksInvocation(config, options)} writes, then \`countersign tokens revoke --cluster ${options.cluster}\`.`
   report(cli, options, { yaml, config, token, next })
   return 0
 }
@@ -126,7 +126,7 @@ async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
  * The `webhooks` command that regenerates everything containing the token. The printed URLs are not
  * enough: real ones name policies, and namespaced policies have their own.
  */
-function applied(config: Config, { cluster: name, config: file }: TokenOptions): string {
+function webhooksInvocation(config: Config, { cluster: name, config: file }: TokenOptions): string {
   const asks = imageReviewOf(config, name) ? ' --image-policy' : ''
   const where = file === DEFAULT_CONFIG ? '' : ` --config ${shellWord(file)}`
   return `\`countersign webhooks --cluster ${name}${where} --token-file -${asks}\` with this token`

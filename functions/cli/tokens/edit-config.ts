@@ -36,15 +36,15 @@ export function textWithHashes(
     typeof cluster === 'string'
       ? newCluster(yaml, cluster, hashes)
       : newHashes(yaml.text, cluster, hashes)
-  const edited = edits && applied(yaml.text, edits.map(brokenAs(yaml.text)))
+  const edited = edits && applyEdits(yaml.text, edits.map(withLineEndingsOf(yaml.text)))
   if (typeof cluster === 'string') addCluster(yaml, cluster, hashes)
   else cluster.set('tokens', keptAndNew(yaml, cluster, hashes))
-  if (edited !== undefined && says(edited, yaml.document)) return edited
+  if (edited !== undefined && parsesTo(edited, yaml.document)) return edited
   const whole = { start: 0, end: 0, text: yaml.document.toString({ lineWidth: 0 }) }
-  return brokenAs(yaml.text)(whole).text
+  return withLineEndingsOf(yaml.text)(whole).text
 }
 
-function says(text: string, document: Document): boolean {
+function parsesTo(text: string, document: Document): boolean {
   try {
     return isDeepStrictEqual(parse(text), document.toJS())
   } catch {
@@ -54,7 +54,7 @@ function says(text: string, document: Document): boolean {
 }
 
 /** Converts an edit's line endings to those of `text`. */
-function brokenAs(text: string): (edit: Edit) => Edit {
+function withLineEndingsOf(text: string): (edit: Edit) => Edit {
   const isWindows = text.includes('\r\n')
   return (edit) => (isWindows ? { ...edit, text: edit.text.replaceAll('\n', '\r\n') } : edit)
 }
@@ -187,7 +187,7 @@ function lineOf(text: string, node: unknown): { start: number; end: number } {
   }
 }
 
-function applied(text: string, edits: readonly Edit[]): string {
+function applyEdits(text: string, edits: readonly Edit[]): string {
   const fromTheEnd = edits.toSorted((a, b) => b.start - a.start)
   return fromTheEnd.reduce(
     (out, edit) => out.slice(0, edit.start) + edit.text + out.slice(edit.end),

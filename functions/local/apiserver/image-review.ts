@@ -9,7 +9,7 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
-import { exchange, growth } from './webhook.ts'
+import { counterDeltas, exchange } from './webhook.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
 export interface ReviewPluginOptions {
@@ -77,19 +77,19 @@ const BACKOFF_FACTOR = 1.5
 /** Timeout per attempt, milliseconds. */
 const TRY_TIMEOUT_MS = 30_000
 /** Capacity of the response cache. */
-const KEPT = 1024
-const AGAIN: ReadonlySet<number | undefined> = new Set([429, 500, 504])
+const CACHE_ENTRIES = 1024
+const RETRY_STATUSES: ReadonlySet<number | undefined> = new Set([429, 500, 504])
 
 /** Emulates ImagePolicyWebhook. Each instance has its own response cache. */
 export function createReviewPlugin(options: ReviewPluginOptions): ReviewPlugin {
   const agent = new https.Agent({ ca: options.ca, keepAlive: true })
-  const kept = new Map<string, { status: ReviewStatus; until: number }>()
+  const cache = new Map<string, { status: ReviewStatus; until: number }>()
   return {
     review: async (request) => {
       const images = imagesOf(request)
       if (images === undefined) return undefined
       const spec = specOf(request, images)
-      return outcomeOf(await ask(spec, agent, kept, options), request, options)
+      return outcomeOf(await ask(spec, agent, cache, options), request, options)
     },
     close: () => agent.destroy(),
   }
@@ -129,20 +129,20 @@ function specOf({ object, namespace }: AdmissionRequest, containers: readonly Js
 async function ask(
   spec: JsonObject,
   agent: https.Agent,
-  kept: Map<string, { status: ReviewStatus; until: number }>,
+  cache: Map<string, { status: ReviewStatus; until: number }>,
   options: ReviewPluginOptions,
 ): Promise<ReviewPluginCall> {
   const key = stringifyJson(spec)
-  const known = kept.get(key)
+  const known = cache.get(key)
   const call = { spec, tries: 0, ms: 0, used: {} }
   if (known !== undefined && known.until > options.now()) {
-    kept.delete(key)
-    kept.set(key, known)
+    cache.delete(key)
+    cache.set(key, known)
     return { ...call, status: known.status, cached: true }
   }
   const before = options.meter?.() ?? {}
-  const { reply, tries } = await tryAgain(spec, agent, options)
-  const used = growth(before, options.meter?.() ?? {})
+  const { reply, tries } = await postWithRetries(spec, agent, options)
+  const used = counterDeltas(before, options.meter?.() ?? {})
   const asked = { ...call, cached: false, tries, ms: reply.ms, used }
   if (!reply.ok) {
     const { reason: failure, status: code } = reply
@@ -150,7 +150,7 @@ async function ask(
   }
   try {
     const status = readAnswer(reply.body)
-    keep(kept, key, status, options)
+    cacheStatus(cache, key, status, options)
     return { ...asked, status }
   } catch (thrown) {
     return { ...asked, failure: toAdmissionError(thrown, 'reading the answer').message }
@@ -158,21 +158,21 @@ async function ask(
 }
 
 /** Caches a status, evicting the least recently used entry when full. */
-function keep(
-  kept: Map<string, { status: ReviewStatus; until: number }>,
+function cacheStatus(
+  cache: Map<string, { status: ReviewStatus; until: number }>,
   key: string,
   status: ReviewStatus,
   { allowTTL, denyTTL, now }: ReviewPluginOptions,
 ): void {
   const seconds = status.allowed ? allowTTL || ALLOW_TTL : denyTTL || DENY_TTL
-  kept.delete(key)
-  kept.set(key, { status, until: now() + Math.max(seconds, 0) * 1000 })
-  const [oldest] = kept.keys()
-  if (kept.size > KEPT && oldest !== undefined) kept.delete(oldest)
+  cache.delete(key)
+  cache.set(key, { status, until: now() + Math.max(seconds, 0) * 1000 })
+  const [oldest] = cache.keys()
+  if (cache.size > CACHE_ENTRIES && oldest !== undefined) cache.delete(oldest)
 }
 
 /** Posts the review in up to five attempts, retrying on a reset connection or retryable status. */
-async function tryAgain(spec: JsonObject, agent: https.Agent, options: ReviewPluginOptions) {
+async function postWithRetries(spec: JsonObject, agent: https.Agent, options: ReviewPluginOptions) {
   const review = {
     kind: 'ImageReview',
     apiVersion: 'imagepolicy.k8s.io/v1alpha1',
@@ -186,8 +186,8 @@ async function tryAgain(spec: JsonObject, agent: https.Agent, options: ReviewPlu
   for (let tries = 1; ; tries++) {
     const reply = await exchange(agent, url, stringifyJson(review), TRY_TIMEOUT_MS)
     const isLost = !reply.ok && reply.status === undefined && reply.reason.endsWith(': EOF')
-    const mayHelp = !reply.ok && (isLost || AGAIN.has(reply.status))
-    if (!mayHelp || tries === TRIES) return { reply, tries }
+    const isRetryable = !reply.ok && (isLost || RETRY_STATUSES.has(reply.status))
+    if (!isRetryable || tries === TRIES) return { reply, tries }
     await wait(pause)
     pause *= BACKOFF_FACTOR
   }

@@ -12,7 +12,12 @@ import {
   type ReviewPluginOptions,
 } from './image-review.ts'
 import { type Submission, toAdmissionRequest, withStoreFields } from './submission.ts'
-import { type CalledWebhook, createWebhookClient, growth, type WebhookClient } from './webhook.ts'
+import {
+  type CalledWebhook,
+  counterDeltas,
+  createWebhookClient,
+  type WebhookClient,
+} from './webhook.ts'
 
 /** Where in the chain a call was made; `reinvoke` is the second and last round of a mutating webhook. */
 export type ChainStage = 'mutate' | 'reinvoke' | 'validate'
@@ -205,7 +210,7 @@ class Chain {
     const request = toAdmissionRequest(this.#submission, this.#object)
     const before = this.#options.meter?.() ?? {}
     const reply = await this.#client.post(webhook, request)
-    const used = growth(before, this.#options.meter?.() ?? {})
+    const used = counterDeltas(before, this.#options.meter?.() ?? {})
     const outcome = reply.ok
       ? readReply(reply.body, request.uid, phase)
       : { failure: `failed to call webhook: ${reply.reason}`, patch: [] }

@@ -136,7 +136,7 @@ function statusText(status: number, body: string): string {
 }
 
 /** By how much each counter grew. */
-export function growth(
+export function counterDeltas(
   before: Readonly<Record<string, number>>,
   after: Readonly<Record<string, number>>,
 ) {

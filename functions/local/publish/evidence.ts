@@ -46,7 +46,7 @@ export function keylessSigner(
 }
 
 /** A signature with the inputs for its log entry and timestamp. */
-export interface Made {
+export interface SignedContent {
   signature: Uint8Array
   message: Uint8Array
   /** The statement inside the message. */
@@ -56,10 +56,10 @@ export interface Made {
 }
 
 /** The annotations cosign 1 and 2 put on the layer of a signature. */
-export function layerAnnotations(signer: Signer, made: Made): Record<string, string> {
+export function layerAnnotations(signer: Signer, signed: SignedContent): Record<string, string> {
   const { certificates, timestamp } = signer.evidence ?? {}
   const [leaf, ...chain] = certificates ?? []
-  const entry = entryOf(signer, made)
+  const entry = entryOf(signer, signed)
   const promise = promiseOf(entry)
   return {
     ...(leaf === undefined ? {} : { 'dev.sigstore.cosign/certificate': pemOf([leaf]) }),
@@ -69,17 +69,21 @@ export function layerAnnotations(signer: Signer, made: Made): Record<string, str
       ? {}
       : {
           'dev.sigstore.cosign/rfc3161timestamp': JSON.stringify({
-            SignedRFC3161Timestamp: toBase64(timestamp(made.stamped)),
+            SignedRFC3161Timestamp: toBase64(timestamp(signed.stamped)),
           }),
         }),
   }
 }
 
 /** `verificationMaterial` of a Sigstore bundle; before version 0.3 certificates are a chain. */
-export function verificationMaterial(signer: Signer, made: Made, version: string): Document {
+export function verificationMaterial(
+  signer: Signer,
+  signed: SignedContent,
+  version: string,
+): Document {
   const { certificates = [], timestamp } = signer.evidence ?? {}
   const raw = certificates.map((der) => ({ rawBytes: toBase64(der) }))
-  const entry = entryOf(signer, made)
+  const entry = entryOf(signer, signed)
   return {
     ...(raw.length === 0
       ? { publicKey: { hint: signer.hint } }
@@ -91,7 +95,7 @@ export function verificationMaterial(signer: Signer, made: Made, version: string
       ? {}
       : {
           timestampVerificationData: {
-            rfc3161Timestamps: [{ signedTimestamp: toBase64(timestamp(made.stamped)) }],
+            rfc3161Timestamps: [{ signedTimestamp: toBase64(timestamp(signed.stamped)) }],
           },
         }),
   }
@@ -104,7 +108,7 @@ export function pemOf(certificates: readonly Uint8Array[]): string {
 
 function entryOf(
   { evidence = {}, hash, publicKey }: Signer,
-  { signature, message, payload }: Made,
+  { signature, message, payload }: SignedContent,
 ): Document | undefined {
   const about = {
     signature,

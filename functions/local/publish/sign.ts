@@ -244,10 +244,10 @@ export async function envelopeBundle(
   version: BundleVersion = '0.3',
 ): Promise<object> {
   const { envelope, message, signature } = await envelopeOf(payload, signer, payloadType)
-  const made = { signature, message, payload, stamped: signature }
+  const signed = { signature, message, payload, stamped: signature }
   return {
     mediaType: mediaTypeOf(version),
-    verificationMaterial: verificationMaterial(signer, made, version),
+    verificationMaterial: verificationMaterial(signer, signed, version),
     dsseEnvelope: envelope,
   }
 }
@@ -273,10 +273,10 @@ export async function messageBundle(
   if (manifest === undefined) throw new TypeError('a message signature needs the manifest')
   const digest = createHash(signer.hash).update(manifest).digest()
   const signature = await signer.sign(manifest)
-  const made = { signature, message: manifest, stamped: signature }
+  const signed = { signature, message: manifest, stamped: signature }
   return {
     mediaType: mediaTypeOf(version),
-    verificationMaterial: verificationMaterial(signer, made, version),
+    verificationMaterial: verificationMaterial(signer, signed, version),
     messageSignature: {
       messageDigest: {
         algorithm: `SHA2_${signer.hash.replace('sha', '')}`,

@@ -1,13 +1,13 @@
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
-import { forgedPod, type Model } from '../forgery.ts'
+import { forgedPod, type SealedPod } from '../forgery.ts'
 import { pinnedReference } from '../images.ts'
 import { annotationsOf, metadataOf, pod, withImage } from '../pod.ts'
 import {
   admitted,
   denied,
   type Scenario,
-  sealCounts,
+  sealAccepted,
   sealRefused,
   unsigned,
   verifiedLive,
@@ -59,9 +59,9 @@ export const ATTACKS: readonly Scenario[] = [
     name: 'replay-image',
     title: 'A seal replayed onto another image does not count',
     async run(stage) {
-      const model = await sealedPod(stage, 'replay-image')
+      const original = await sealedPod(stage, 'replay-image')
       const image = await stage.image('stowaway', 'nobody')
-      const object = withImage(model.object, pinnedReference(image))
+      const object = withImage(original.object, pinnedReference(image))
       const admission = await stage.create(object, BARE)
       const sent = 'an admitted Pod once more, seal and all, with an unsigned image in it'
       const checks = [denied(admission, unsigned(image)), verifiedLive(admission)]
@@ -80,7 +80,7 @@ export const ATTACKS: readonly Scenario[] = [
         {
           sent: 'for comparison, an admitted Pod once more where it was; its signature was withdrawn a moment ago',
           admission: control,
-          checks: [admitted(control), sealCounts(control)],
+          checks: [admitted(control), sealAccepted(control)],
         },
         {
           sent: 'the same Pod, seal and all, in namespace payments',
@@ -172,7 +172,7 @@ export const ATTACKS: readonly Scenario[] = [
 ]
 
 /** A Pod as it is stored after it was admitted with a signed image. */
-async function sealedPod(stage: Stage, name: string): Promise<Model> {
+async function sealedPod(stage: Stage, name: string): Promise<SealedPod> {
   const image = await stage.image(name, 'release')
   const object = pod({ name, image: image.reference })
   const admission = await stage.create(object)
@@ -180,8 +180,8 @@ async function sealedPod(stage: Stage, name: string): Promise<Model> {
 }
 
 /** An admitted Pod whose image's signature was then deleted, so only the seal vouches for it. */
-async function withdrawnPod(stage: Stage, name: string): Promise<Model> {
-  const model = await sealedPod(stage, name)
-  stage.withdraw(model.image)
-  return model
+async function withdrawnPod(stage: Stage, name: string): Promise<SealedPod> {
+  const original = await sealedPod(stage, name)
+  stage.withdraw(original.image)
+  return original
 }

@@ -1,7 +1,7 @@
 import { pushImage } from '#functions/local/publish/image.ts'
-import { EXCUSED_POLICY, EXCUSED_REPOSITORY, SKIPPED_NAMESPACE } from '../excuses.ts'
+import { EXCUSED_POLICY, EXCUSED_REPOSITORY, SKIPPED_NAMESPACE } from '../exceptions.ts'
 import { imagesOf, pod } from '../pod.ts'
-import { admitted, denied, pinned, type Scenario, sealCounts } from '../scenario.ts'
+import { admitted, denied, pinned, type Scenario, sealAccepted } from '../scenario.ts'
 
 /** A PolicyException exempts only the images or requests that it matches. */
 export const EXCEPTIONS: readonly Scenario[] = [
@@ -26,7 +26,7 @@ export const EXCEPTIONS: readonly Scenario[] = [
         {
           sent: `Pod with ${legacy.reference}, unsigned, for which there is an exception`,
           admission: excused,
-          checks: [admitted(excused), pinned(excused, legacy), sealCounts(excused)],
+          checks: [admitted(excused), pinned(excused, legacy), sealAccepted(excused)],
         },
         {
           sent: `Pod with ${other.reference}, unsigned, for which there is none`,

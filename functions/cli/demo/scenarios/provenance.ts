@@ -1,7 +1,7 @@
 import type { JsonValue } from '#shared/json.ts'
-import { BUILDER, PROVENANCE } from '../built-images.ts'
 import { type DemoImage, pinnedReference } from '../images.ts'
 import { pod } from '../pod.ts'
+import { BUILDER, PROVENANCE } from '../provenance-policy.ts'
 import { admitted, callOf, denied, pinned, type Scenario } from '../scenario.ts'
 
 /** An untrusted builder id. */

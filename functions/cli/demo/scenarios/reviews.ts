@@ -1,6 +1,6 @@
 import { pinnedReference } from '../images.ts'
 import { pod } from '../pod.ts'
-import { REVIEWED_POLICY } from '../reviewed.ts'
+import { REVIEWED_POLICY } from '../review-policy.ts'
 import { admitted, deniedByReview, pinned, reviewedImages, type Scenario } from '../scenario.ts'
 
 /** Admission through the review plugin (ImagePolicyWebhook). */

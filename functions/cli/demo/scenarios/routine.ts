@@ -10,7 +10,7 @@ import {
   offline,
   pinned,
   type Scenario,
-  sealCounts,
+  sealAccepted,
   unsigned,
   unsignedByWorkflow,
 } from '../scenario.ts'
@@ -101,7 +101,7 @@ export const ROUTINE: readonly Scenario[] = [
       const checks = [
         admitted(admission),
         { what: 'only validate knows the name', holds: madeUp },
-        sealCounts(admission),
+        sealAccepted(admission),
       ]
       return [{ sent, admission, checks }]
     },

@@ -10,7 +10,7 @@ export const BUILDER = 'https://ci.example.com/builder'
  * A policy that requires provenance signed by the release workflow and naming `BUILDER`. `mirror`
  * is the TUF repository of the trusted root.
  */
-export function builtImages(mirror: string): string {
+export function provenancePolicy(mirror: string): string {
   return `apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:

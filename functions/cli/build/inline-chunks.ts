@@ -13,13 +13,13 @@ const WRITTEN = 'countersign-written'
  * the entry, so lazy chunks keep their imports. `banner` is the line at the top of every input
  * file.
  */
-export async function mergeStart(
+export async function inlineEagerChunks(
   files: readonly OutputFile[],
   { outputs }: Metafile,
   { banner, build }: { banner: string; build: Build },
 ): Promise<readonly { path: string; contents: Uint8Array | string }[]> {
   const names = new Map(Object.keys(outputs).map((file) => [path.basename(file), file]))
-  const start = startOf(outputs, names.get('index.mjs') ?? '')
+  const start = eagerFiles(outputs, names.get('index.mjs') ?? '')
   const text = new Map(files.map((file) => [path.basename(file.path), file.text]))
   const exports = [...start]
     .filter((name) => name !== 'index.mjs')
@@ -41,14 +41,14 @@ export async function mergeStart(
     const name = path.basename(file.path)
     if (name === 'index.mjs') return { path: file.path, contents: `${banner}\n${merged}` }
     if (!start.has(name)) return file
-    const handedOn = exports.filter((each) => each.name === name)
-    const list = handedOn.map(({ exported, merged: from }) => `${from} as ${exported}`).join(',')
+    const reexports = exports.filter((each) => each.name === name)
+    const list = reexports.map(({ exported, merged: from }) => `${from} as ${exported}`).join(',')
     return { path: file.path, contents: `export{${list}}from"./index.mjs";\n` }
   })
 }
 
 /** Names of the files that are loaded with the entry, itself included. */
-function startOf(outputs: Metafile['outputs'], entry: string): ReadonlySet<string> {
+function eagerFiles(outputs: Metafile['outputs'], entry: string): ReadonlySet<string> {
   const reached = reachedFrom(entry, outputs, (kind) => kind !== 'dynamic-import')
   return new Set([...reached].map((file) => path.basename(file)))
 }
