@@ -4,7 +4,7 @@ import { MAX_CONTEXT_CONCURRENCY } from '../limits.ts'
 import type { CallContext } from '../registry/fetch.ts'
 
 /** Per-review limits on one kind of outbound call: to the API server, or by policies over HTTP. */
-export interface Bounds {
+export interface CallLimits {
   /** Maximum number of requests, retries included. */
   calls: number
   /** Maximum total size of response bodies. */
@@ -21,7 +21,7 @@ export class CallBudget {
   calls = 0
   #bytes = 0
 
-  constructor(signal: AbortSignal, { calls, bytes, code, what }: Bounds) {
+  constructor(signal: AbortSignal, { calls, bytes, code, what }: CallLimits) {
     const limit = pLimit(MAX_CONTEXT_CONCURRENCY)
     this.context = {
       signal,

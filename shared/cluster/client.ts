@@ -44,7 +44,7 @@ export interface ClusterOptions {
 export function createClusterClient(options: ClusterOptions): ClusterClient {
   const { now, random = Math.random, callTimeoutMs = CLUSTER_CALL_TIMEOUT_MS } = options
   const server = new URL(options.server)
-  const kept: Kept = {
+  const caches: Caches = {
     now,
     namespaces: new Cache(MAX_CACHED_NAMESPACES),
     resources: new Cache(MAX_CACHED_NAMESPACES),
@@ -58,7 +58,7 @@ export function createClusterClient(options: ClusterOptions): ClusterClient {
     callTimeoutMs,
   })
   const api: Api = { server, fetch, token: options.token }
-  return { session: (context) => new Session(api, kept, context) }
+  return { session: (context) => new Session(api, caches, context) }
 }
 
 interface Api {
@@ -67,7 +67,7 @@ interface Api {
   token: () => string
 }
 
-interface Kept {
+interface Caches {
   now: () => number
   namespaces: Cache<JsonRecord>
   /** Resource names by apiVersion and kind. */
@@ -76,40 +76,40 @@ interface Kept {
 
 class Session implements ClusterSession {
   readonly #api: Api
-  readonly #kept: Kept
+  readonly #caches: Caches
   readonly #context: CallContext
 
-  constructor(api: Api, kept: Kept, context: CallContext) {
+  constructor(api: Api, caches: Caches, context: CallContext) {
     this.#api = api
-    this.#kept = kept
+    this.#caches = caches
     this.#context = context
   }
 
   async namespace(name: string): Promise<JsonRecord | null> {
-    const { namespaces, now } = this.#kept
+    const { namespaces, now } = this.#caches
     const known = namespaces.get(name, now())
     if (known !== undefined) return known
-    const place = { apiVersion: 'v1', resource: 'namespaces', namespace: '' }
-    const { found, bytes } = await this.#object(place, name)
+    const collection = { apiVersion: 'v1', resource: 'namespaces', namespace: '' }
+    const { found, bytes } = await this.#object(collection, name)
     if (found !== null && bytes <= MAX_CACHED_NAMESPACE_BYTES) {
       namespaces.set(name, found, now() + NAMESPACE_TTL_MS)
     }
     return found
   }
 
-  async get(place: Collection, name: string): Promise<JsonRecord | null> {
-    return (await this.#object(place, name)).found
+  async get(collection: Collection, name: string): Promise<JsonRecord | null> {
+    return (await this.#object(collection, name)).found
   }
 
-  async list(place: Collection, labels: JsonRecord): Promise<JsonRecord> {
-    const path = collectionPath(place)
+  async list(collection: Collection, labels: JsonRecord): Promise<JsonRecord> {
+    const path = collectionPath(collection)
     const { body } = await this.#read(path, labelQuery(labels))
     if (body !== undefined && Array.isArray(getOwn(body, 'items'))) return body
     throw body === undefined ? unknownResource(path) : unusable(path, 'it is no list')
   }
 
   async resourceOf(apiVersion: string, kind: string): Promise<string> {
-    const { resources, now } = this.#kept
+    const { resources, now } = this.#caches
     const key = JSON.stringify([apiVersion, kind])
     const known = resources.get(key, now())
     if (known !== undefined) return known
@@ -125,10 +125,10 @@ class Session implements ClusterSession {
   }
 
   async #object(
-    place: Collection,
+    collection: Collection,
     name: string,
   ): Promise<{ found: JsonRecord | null; bytes: number }> {
-    const path = objectPath(place, name)
+    const path = objectPath(collection, name)
     const { body, absent, bytes } = await this.#read(path)
     if (body === undefined) {
       // An unknown resource type is a 404 too, but does not prove that the object is absent.
@@ -136,11 +136,11 @@ class Session implements ClusterSession {
       throw unknownResource(path)
     }
     const metadata = getOwn(body, 'metadata')
-    const isIt =
+    const isRequested =
       isJsonObject(metadata) &&
       getOwn(metadata, 'name') === name &&
-      (place.namespace === '' || getOwn(metadata, 'namespace') === place.namespace)
-    if (!isIt) throw unusable(path, 'it is another object')
+      (collection.namespace === '' || getOwn(metadata, 'namespace') === collection.namespace)
+    if (!isRequested) throw unusable(path, 'it is another object')
     return { found: body, bytes }
   }
 
@@ -152,7 +152,7 @@ class Session implements ClusterSession {
     const { server, fetch, token } = this.#api
     let response: GuardedResponse
     try {
-      const authorization = `Bearer ${checked(token())}`
+      const authorization = `Bearer ${validToken(token())}`
       const url = new URL(`${path}${query}`, server)
       const request = {
         url,
@@ -169,8 +169,9 @@ class Session implements ClusterSession {
     const body = readObject(response, path)
     if (status === 200) return { body, bytes: bytes.length }
     // A 404 from a proxy on the way does not prove that the object is absent.
-    const isAnswer = getOwn(body, 'kind') === 'Status' && getOwn(body, 'reason') === 'NotFound'
-    if (!isAnswer) throw unusable(path, 'it is 404, and not from an API server')
+    const isNotFoundStatus =
+      getOwn(body, 'kind') === 'Status' && getOwn(body, 'reason') === 'NotFound'
+    if (!isNotFoundStatus) throw unusable(path, 'it is 404, and not from an API server')
     const details = getOwn(body, 'details')
     const absent = isJsonObject(details) ? getOwn(details, 'name') : undefined
     return { absent, bytes: bytes.length }
@@ -210,7 +211,7 @@ function resourceNamed(list: JsonRecord, kind: string): string | undefined {
  * The token, if it is a valid header value. Runtimes quote an invalid header in their errors, which
  * would leak it.
  */
-function checked(token: string): string {
+function validToken(token: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
   throw new AdmissionError(
     'CONFIG_INVALID',

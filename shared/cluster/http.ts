@@ -106,7 +106,7 @@ function contentOf(call: HttpCall): Pick<GuardedRequest, 'headers' | 'post' | 'm
 }
 
 /** Transport-level headers, which policies may not set. */
-const NOT_THEIRS =
+const RESERVED_HEADERS =
   /^(?:host|connection|content-length|transfer-encoding|te|trailer|upgrade|expect|keep-alive|proxy-.*)$/
 
 function headersOf(given: JsonValue): Record<string, string> {
@@ -115,7 +115,7 @@ function headersOf(given: JsonValue): Record<string, string> {
   return Object.fromEntries(
     entries.map(([key, value]) => {
       const name = key.toLowerCase()
-      const isName = /^[a-z0-9!#$%&'*+.^_`|~-]{1,100}$/.test(name) && !NOT_THEIRS.test(name)
+      const isName = /^[a-z0-9!#$%&'*+.^_`|~-]{1,100}$/.test(name) && !RESERVED_HEADERS.test(name)
       // The value stays out of the message: it may be a token.
       const isValue =
         typeof value === 'string' &&

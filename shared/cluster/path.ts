@@ -31,10 +31,10 @@ export function collectionPath({ apiVersion, resource, namespace }: Collection):
  * The path of one object. Any path segment is a valid name, since RBAC names contain colons. Throws
  * `CLUSTER_REFUSED`.
  */
-export function objectPath(place: Collection, name: string): string {
+export function objectPath(collection: Collection, name: string): string {
   const isSegment = name !== '' && name !== '.' && name !== '..' && !/[/%]/.test(name)
   if (!isSegment || name.length > MAX_NAME_CHARS) refuse('the name of an object', name)
-  return `${collectionPath(place)}/${encodeURIComponent(name)}`
+  return `${collectionPath(collection)}/${encodeURIComponent(name)}`
 }
 
 /**

@@ -7,7 +7,7 @@ import { MAX_RANDOM_CHARS } from '../limits.ts'
 export type Draw = (bound: number) => number
 
 /** Maximum repetitions of `*`, `+` and `{n,}` beyond their minimum. */
-const MORE = 10
+const MAX_EXTRA_REPEATS = 10
 
 /**
  * A random string that fully matches an RE2 pattern. Throws a SyntaxError for an invalid pattern,
@@ -16,14 +16,14 @@ const MORE = 10
  */
 export function randomText(pattern: string, draw: Draw = secureDraw): string {
   const { node } = parse(pattern)
-  const made = new Maker(draw).make(node)
+  const made = new StringGenerator(draw).make(node)
   if (!compileRegex(`^(?:${pattern})$`).test(made)) {
     throw new RangeError('no text could be made for the pattern')
   }
   return made
 }
 
-class Maker {
+class StringGenerator {
   readonly #draw: Draw
   #left = MAX_RANDOM_CHARS
 
@@ -44,7 +44,7 @@ class Maker {
       case 'alternate':
         return this.#either(node.subs)
       case 'repeat': {
-        const spread = node.max < 0 ? MORE : node.max - node.min
+        const spread = node.max < 0 ? MAX_EXTRA_REPEATS : node.max - node.min
         const count = node.min + this.#draw(spread + 1)
         let out = ''
         for (let i = 0; i < count; i++) out += this.make(node.sub)

@@ -33,7 +33,7 @@ export interface ContextOptions {
 }
 
 /** Modules that few policies need, loaded on first use. */
-const RARE_PARTS = {
+const LAZY_MODULES = {
   random: () => import('./random.ts'),
   yaml: () => import('./yaml.ts'),
   gzip: () => import('./gzip.ts'),
@@ -81,16 +81,16 @@ export class ContextSession {
    */
   async answer({ name, args }: ContextCall, namespace: string | undefined): Promise<JsonValue> {
     const [first = '', second = '', third = '', fourth = null] = args
-    const place = (): Collection => ({
+    const collection = (): Collection => ({
       apiVersion: String(first),
       resource: String(second),
       namespace: namespace ?? String(third ?? ''),
     })
     switch (name) {
       case 'resource.Get':
-        return this.#cluster().get(place(), String(fourth ?? ''))
+        return this.#cluster().get(collection(), String(fourth ?? ''))
       case 'resource.List':
-        return this.#cluster().list(place(), fourth)
+        return this.#cluster().list(collection(), fourth)
       case 'resource.ToGVR':
         return this.#gvr(String(first), String(second))
       case 'http.Get':
@@ -140,13 +140,13 @@ export class ContextSession {
         case 'time.now':
           return new Date(this.#options.now()).toISOString()
         case 'random':
-          return (await RARE_PARTS.random()).randomText(argument)
+          return (await LAZY_MODULES.random()).randomText(argument)
         case 'yaml.parse':
-          return (await RARE_PARTS.yaml()).parseText(argument)
+          return (await LAZY_MODULES.yaml()).parseText(argument)
         case 'gzip.compress':
-          return await (await RARE_PARTS.gzip()).compress(argument)
+          return await (await LAZY_MODULES.gzip()).compress(argument)
         case 'gzip.decompress':
-          return await (await RARE_PARTS.gzip()).decompress(argument)
+          return await (await LAZY_MODULES.gzip()).decompress(argument)
         default:
           throw new TypeError('nobody answers here')
       }

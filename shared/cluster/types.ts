@@ -22,9 +22,9 @@ export interface ClusterSession {
   /** The namespace of that name, at most `NAMESPACE_TTL_MS` old; null when there is none. */
   namespace(name: string): Promise<JsonRecord | null>
   /** An object; null when there is none. */
-  get(place: Collection, name: string): Promise<JsonRecord | null>
+  get(collection: Collection, name: string): Promise<JsonRecord | null>
   /** A list object, its `items` those with all of the labels. */
-  list(place: Collection, labels: JsonValue): Promise<JsonRecord>
+  list(collection: Collection, labels: JsonValue): Promise<JsonRecord>
   /** The resource name of a kind, from API discovery. */
   resourceOf(apiVersion: string, kind: string): Promise<string>
 }

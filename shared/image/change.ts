@@ -24,10 +24,10 @@ export function imageChange(
   const places: ExtractedImage[] = []
   const unpinned: UnpinnedImage[] = []
   for (const image of after) {
-    const stood = old.get(placeOf(image))
-    if (stood === image.image) continue
+    const previous = old.get(placeOf(image))
+    if (previous === image.image) continue
     places.push(image)
-    if (stood?.startsWith(`${image.image}@`)) unpinned.push({ ...image, before: stood })
+    if (previous?.startsWith(`${image.image}@`)) unpinned.push({ ...image, before: previous })
   }
   return { added: new Set(places.map(({ image }) => image)), places, unpinned }
 }

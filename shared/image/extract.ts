@@ -72,8 +72,8 @@ const EMPTY: Extraction = {
  */
 export function extractImages(request: AdmissionRequest): Extraction {
   const path = request.operation === 'CONNECT' ? undefined : podSpecPath(request)
-  const object = subject(request)
-  if (path === undefined) return isAboutPods(request) ? EMPTY : NOTHING
+  const object = reviewedObject(request)
+  if (path === undefined) return isImagelessSubresource(request) ? EMPTY : NOTHING
   if (object === undefined) return NOTHING
   const faults: Fault[] = []
   const images: ExtractedImage[] = []
@@ -101,7 +101,7 @@ export function hasPodTemplate(request: AdmissionRequest): boolean {
 export function podTemplateOf(request: AdmissionRequest): JsonObject | undefined {
   const path = hasPodTemplate(request) ? podSpecPath(request) : undefined
   if (path === undefined || path === POD) return undefined
-  let at: JsonValue | undefined = subject(request)
+  let at: JsonValue | undefined = reviewedObject(request)
   for (const key of path.slice(0, -1)) at = isJsonObject(at) ? getOwn(at, key) : undefined
   return isJsonObject(at) ? at : undefined
 }
@@ -115,7 +115,7 @@ function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
 }
 
 /** True for a subresource of a Pod or controller that runs no image itself. */
-function isAboutPods(request: AdmissionRequest): boolean {
+function isImagelessSubresource(request: AdmissionRequest): boolean {
   const { group, kind } = request.kind
   return RUNS_NOTHING.includes(`${group}/${kind}`) && kindOfResource(request) !== undefined
 }
@@ -134,7 +134,11 @@ function podSpecOf({ group, kind }: GroupVersionKind): readonly string[] | undef
 /**
  * The object, or `oldObject` on DELETE. Go decodes null as an empty object, so that is absent too.
  */
-function subject({ operation, object, oldObject }: AdmissionRequest): JsonObject | undefined {
+function reviewedObject({
+  operation,
+  object,
+  oldObject,
+}: AdmissionRequest): JsonObject | undefined {
   const isEmpty = object === null || (operation === 'DELETE' && Object.keys(object).length === 0)
   return (isEmpty ? oldObject : object) ?? undefined
 }

@@ -30,7 +30,7 @@ export interface AuthOptions {
 }
 
 /** `Authorization` headers by `Login.key`. */
-type Headers = Cache<string>
+type HeaderCache = Cache<string>
 
 /**
  * Registry authentication for one isolate. Reviews share only tokens already issued, and only when
@@ -39,8 +39,8 @@ type Headers = Cache<string>
 export function createAuth(
   options: AuthOptions,
 ): (context: CallContext, credentials: CredentialsPort) => SessionAuth {
-  const kept: Headers = new Cache(MAX_KEPT_TOKENS)
-  return (context, credentials) => new OneSessionAuth(options, kept, context, credentials)
+  const cache: HeaderCache = new Cache(MAX_KEPT_TOKENS)
+  return (context, credentials) => new ReviewAuth(options, cache, context, credentials)
 }
 
 /**
@@ -52,9 +52,9 @@ interface Login {
   key: string
 }
 
-class OneSessionAuth implements SessionAuth {
+class ReviewAuth implements SessionAuth {
   readonly #options: AuthOptions
-  readonly #kept: Headers
+  readonly #cache: HeaderCache
   readonly #context: CallContext
   readonly #credentials: CredentialsPort
   readonly #logins = new Map<string, Promise<Login>>()
@@ -64,19 +64,19 @@ class OneSessionAuth implements SessionAuth {
 
   constructor(
     options: AuthOptions,
-    kept: Headers,
+    cache: HeaderCache,
     context: CallContext,
     credentials: CredentialsPort,
   ) {
     this.#options = options
-    this.#kept = kept
+    this.#cache = cache
     this.#context = context
     this.#credentials = credentials
   }
 
   async authorization(where: Repository): Promise<string | undefined> {
     const { key } = await this.#login(where)
-    return this.#latest.get(key) ?? this.#kept.get(key, this.#options.now())
+    return this.#latest.get(key) ?? this.#cache.get(key, this.#options.now())
   }
 
   renew(where: Repository, refused: string | undefined, challenge: string | null): Promise<string> {
@@ -93,11 +93,11 @@ class OneSessionAuth implements SessionAuth {
   ): Promise<string> {
     const { credential, key } = await this.#login(where)
     this.#latest.delete(key)
-    this.#kept.delete(key)
+    this.#cache.delete(key)
     const { header, expiresAt } = await this.#answer(where, credential, challenge ?? '')
     if (header === refused) throw unauthorized(where, 'the credential for it was refused')
     this.#latest.set(key, header)
-    this.#kept.set(key, header, expiresAt)
+    this.#cache.set(key, header, expiresAt)
     return header
   }
 

@@ -12,7 +12,7 @@ export interface BodyReader {
  * The whole body of a response. Cancels it and throws `REGISTRY_TOO_LARGE` as soon as
  * `Content-Length` or the bytes received exceed `maxBytes`. The header is used for nothing else.
  */
-export async function readBody(
+export async function readResponseBody(
   response: Response,
   maxBytes: number,
   reader: BodyReader,

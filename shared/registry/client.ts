@@ -42,14 +42,14 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   const authWith = createAuth({ fetch, addresses, now, tokenHosts })
   const silenceFor = rememberSilence(now)
   return {
-    session: (signal, asker) =>
+    session: (signal, requester) =>
       createSession({
         fetch,
         addresses,
         authFor: (context, names) =>
           authWith(context, names === undefined ? credentials : credentialsFor(names)),
         signal,
-        silence: asker && silenceFor(asker),
+        silence: requester && silenceFor(requester),
       }),
   }
 }

@@ -4,7 +4,7 @@ import { MAX_ERROR_BYTES, MAX_REDIRECTS, MAX_TRIES, REGISTRY_RETRY_DELAY_MS } fr
 import type { FetchPort } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
-import { discard, readBody, readStart } from './body.ts'
+import { discard, readResponseBody, readStart } from './body.ts'
 import type { Silence } from './silence.ts'
 
 /** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
@@ -170,11 +170,12 @@ async function followRedirects(
       return { url, ...(await readResponse(response, request, context, what)) }
     }
     discard(response)
-    if (redirects === MAX_REDIRECTS) throw lost(`${what}: more than ${MAX_REDIRECTS} redirects`)
+    if (redirects === MAX_REDIRECTS)
+      throw badRedirect(`${what}: more than ${MAX_REDIRECTS} redirects`)
     // The body may hold a token or a signed assertion, and token services do not redirect.
-    if (request.post !== undefined) throw lost(`${what}: answers a login with a redirect`)
+    if (request.post !== undefined) throw badRedirect(`${what}: answers a login with a redirect`)
     if (location === '' || !URL.canParse(location, url.href)) {
-      throw lost(`${what}: redirects to no URL`)
+      throw badRedirect(`${what}: redirects to no URL`)
     }
     const next = new URL(location, url)
     // Once dropped it stays dropped, also when a later hop comes back.
@@ -213,7 +214,7 @@ async function readResponse(
 ): Promise<Omit<GuardedResponse, 'url'>> {
   const { status, headers, ok } = response
   const body = ok
-    ? await readBody(response, request.maxBytes, context, what)
+    ? await readResponseBody(response, request.maxBytes, context, what)
     : await readStart(response, MAX_ERROR_BYTES, context)
   return { status, headers, body }
 }
@@ -231,7 +232,7 @@ function nameOf(request: GuardedRequest): string {
   return `${request.post === undefined ? 'GET' : 'POST'} ${host}${pathname}`.slice(0, 500)
 }
 
-function lost(message: string): AdmissionError {
+function badRedirect(message: string): AdmissionError {
   return new AdmissionError('REGISTRY_UNREACHABLE', message)
 }
 

@@ -10,7 +10,7 @@ import type { Descriptor, Referrers } from './types.ts'
  * Statuses that mean the referrers API is not supported. The OCI distribution specification says
  * 404; older registries also send the others.
  */
-const NO_SUCH_CALL: readonly number[] = [400, 404, 405, 406, 501]
+const UNSUPPORTED_STATUSES: readonly number[] = [400, 404, 405, 406, 501]
 
 /**
  * The referrers listed at this URL, or undefined when the registry has no referrers API and the
@@ -46,9 +46,9 @@ export function distinct(descriptors: readonly Descriptor[]): Referrers {
   return atMost(new Map(descriptors.map((descriptor) => [descriptor.digest, descriptor])), false)
 }
 
-function atMost(found: ReadonlyMap<string, Descriptor>, goesOn: boolean): Referrers {
+function atMost(found: ReadonlyMap<string, Descriptor>, hasMore: boolean): Referrers {
   const descriptors = [...found.values()].slice(0, MAX_REFERRERS)
-  return { descriptors, omitted: found.size - descriptors.length + (goesOn ? 1 : 0) }
+  return { descriptors, omitted: found.size - descriptors.length + (hasMore ? 1 : 0) }
 }
 
 /**
@@ -80,7 +80,7 @@ function readPage(response: GuardedResponse, what: string): readonly Descriptor[
 
 /** Also true for a 200 that is not an index, as catch-all web UIs send. */
 function hasNoApi(response: GuardedResponse): boolean {
-  if (NO_SUCH_CALL.includes(response.status)) return true
+  if (UNSUPPORTED_STATUSES.includes(response.status)) return true
   return response.status === 200 && essenceOf(response.headers.get('content-type')) !== OCI_INDEX
 }
 

@@ -31,7 +31,7 @@ export interface SessionOptions {
 
 /** A session whose calls abort with the signal. Only its tokens outlive it. */
 export function createSession(options: SessionOptions): RegistrySession {
-  return new OneSession(options, new Budget(options), undefined)
+  return new Session(options, new Budget(options), undefined)
 }
 
 /** Where the registry API of an image is. Docker Hub's is at another host than its name. */
@@ -74,7 +74,7 @@ class Budget {
   }
 }
 
-class OneSession implements RegistrySession {
+class Session implements RegistrySession {
   readonly #options: SessionOptions
   readonly #budget: Budget
   readonly #auth: SessionAuth
@@ -97,7 +97,7 @@ class OneSession implements RegistrySession {
   withCredentials(names: CredentialNames): RegistrySession {
     const { sessions } = this.#budget
     const key = JSON.stringify([names.secrets, names.providers])
-    const session = sessions.get(key) ?? new OneSession(this.#options, this.#budget, names)
+    const session = sessions.get(key) ?? new Session(this.#options, this.#budget, names)
     sessions.set(key, session)
     return session
   }
@@ -165,15 +165,15 @@ class OneSession implements RegistrySession {
 
   async #fetchManifest(repository: Repository, reference: string): Promise<Manifest | undefined> {
     const what = `${nameOf(repository)}: manifest ${reference.slice(0, 200)}`
-    const isDigest = digestBytes(reference) !== undefined
-    if (!isDigest && !/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$/.test(reference)) {
+    const byDigest = digestBytes(reference) !== undefined
+    if (!byDigest && !/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$/.test(reference)) {
       throw invalid(`${what}: neither a tag nor a sha256 digest`)
     }
     const url = this.#urlOf(repository, `manifests/${reference}`)
     const response = await this.#get(repository, url, ACCEPT_MANIFESTS, MAX_MANIFEST_BYTES)
     if (response.status === 404) return undefined
     assertOk(response, what)
-    if (isDigest) await assertDigest(response.body, reference, what)
+    if (byDigest) await assertDigest(response.body, reference, what)
     return readManifest(response.body, response.headers.get('content-type'), what)
   }
 

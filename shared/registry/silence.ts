@@ -6,7 +6,7 @@ import { REGISTRY_CALL_TIMEOUT_MS, SILENCE_MS, SILENT_AFTER_MS } from '../limits
 export type SilentHost = readonly [host: string, waitedMs: number]
 
 /** The requesting cluster, and the hosts that timed out in an earlier webhook of the request. */
-export interface Asker {
+export interface Requester {
   cluster: string
   silent: readonly SilentHost[]
   /** The request's time budget. */
@@ -32,16 +32,16 @@ export interface Silence {
  * too, and have no time left to report why. Only a real wait opens it, so steady traffic cannot
  * hold it open.
  */
-export function rememberSilence(now: () => number): (asker: Asker) => Silence {
+export function rememberSilence(now: () => number): (requester: Requester) => Silence {
   const silent = new Cache<number>()
   /** Sequence number of each host's last response: one slow manifest is not an outage. */
   const lastAnswers = new Cache<number>()
   let answers = 0
-  return ({ cluster, silent: told, timeMs = REGISTRY_CALL_TIMEOUT_MS }) => {
+  return ({ cluster, silent: reported, timeMs = REGISTRY_CALL_TIMEOUT_MS }) => {
     // A request with a much longer timeout tries anyway: a webhook with a short one must not mark a
     // slow registry as down for all.
     const enoughMs = Math.min(timeMs, REGISTRY_CALL_TIMEOUT_MS) - SILENT_AFTER_MS
-    const hosts = new Map(told.filter(([, waitedMs]) => waitedMs >= enoughMs))
+    const hosts = new Map(reported.filter(([, waitedMs]) => waitedMs >= enoughMs))
     return {
       hosts,
       heard(host) {

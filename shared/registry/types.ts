@@ -2,7 +2,7 @@ import type { Bytes } from '../bytes.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
 import type { CallContext } from './fetch.ts'
-import type { Asker } from './silence.ts'
+import type { Requester } from './silence.ts'
 
 /** OCI content descriptor. */
 export interface Descriptor {
@@ -83,5 +83,5 @@ export interface RegistrySession {
 
 /** One per isolate. Caches tokens across requests and, briefly, which hosts are unresponsive. */
 export interface RegistryClient {
-  session(signal: AbortSignal, asker?: Asker): RegistrySession
+  session(signal: AbortSignal, requester?: Requester): RegistrySession
 }

@@ -14,9 +14,9 @@ import { quote } from './untrusted.ts'
 export type SignatureCheck = (content: SignedContent) => Promise<SignatureVerdict>
 
 /** A verdict under a public key. On success it has the algorithm, which KMS needs to confirm it. */
-type CheckedByKey =
-  | (SignatureVerdict & { kind: 'yes'; algorithm: SignatureAlgorithm })
-  | (SignatureVerdict & { kind: 'no' })
+type KeyVerdict =
+  | (SignatureVerdict & { kind: 'verified'; algorithm: SignatureAlgorithm })
+  | (SignatureVerdict & { kind: 'rejected' })
 
 /** Where keys and trust come from. */
 export interface KeySources {
@@ -39,14 +39,14 @@ export function createSignatureCheck(
 ): SignatureCheck {
   return async (content) => {
     try {
-      const checked = await (attestor.kind === 'cosign-key'
+      const result = await (attestor.kind === 'cosign-key'
         ? checkByKey(content, attestor, sources)
         : checkBySigstore(content, attestor, undefined, sources))
-      return checked.kind === 'yes' ? checkAnnotations(checked, content, attestor) : checked
+      return result.kind === 'verified' ? checkAnnotations(result, content, attestor) : result
     } catch (thrown) {
       const part = attestor.kind === 'cosign-key' ? 'key of attestor' : 'attestor'
       const error = toAdmissionError(thrown, `${part} ${attestor.name}`)
-      return { kind: 'no-key', error }
+      return { kind: 'inconclusive', error }
     }
   }
 }
@@ -66,17 +66,17 @@ async function checkByKey(
       ? await kms.publicKey(source.kms, signal)
       : await importOnce(sources.keys, hash, source.data)
   const byKey = await checkWith(key, content, hashAlgorithm)
-  if (byKey.kind !== 'yes') return byKey
+  if (byKey.kind !== 'verified') return byKey
   const signer = 'kms' in source ? `${source.kms} (${byKey.signer})` : byKey.signer
   const wanted = { key, ...(hashAlgorithm === undefined ? {} : { hashAlgorithm }) }
-  const checked: SignatureVerdict =
+  const result: SignatureVerdict =
     trust === undefined ? byKey : await checkBySigstore(content, attestor, wanted, sources)
-  if (checked.kind !== 'yes') return checked
+  if (result.kind !== 'verified') return result
   const { algorithm } = byKey
   if (!('kms' in source) || (await kms.confirm(source.kms, { ...content, algorithm }, signal))) {
-    return { ...checked, signer }
+    return { ...result, signer }
   }
-  return failed(checked, 'kms', 'signature is not by this key, says KMS')
+  return failed(result, 'kms', 'signature is not by this key, says KMS')
 }
 
 /** The Sigstore verifier is loaded on first use. */
@@ -87,22 +87,27 @@ async function checkBySigstore(
   { trusts, now }: KeySources,
 ): Promise<SignatureVerdict> {
   const { checkSigstore } = await import('./sigstore/check.ts')
-  const { trust, ...known } = await materialOf(attestor, trusts)
+  const { trust, ...known } = await cachedSignerAndTrust(attestor, trusts)
   const signer = key === undefined ? known.signer : { ...key, spki: key.key.spki }
   if (signer === undefined) throw new TypeError('an attestor without a signer')
   const steps: CheckStep[] = []
   const verdict = await checkSigstore(content, signer, trust, now(), (step) => steps.push(step))
   switch (verdict.status) {
     case 'verified':
-      return { kind: 'yes', signer: verdict.signer, detail: WITNESSED[attestor.kind], steps }
+      return {
+        kind: 'verified',
+        signer: verdict.signer,
+        detail: VERIFIED_DETAIL[attestor.kind],
+        steps,
+      }
     case 'rejected':
-      return { kind: 'no', detail: verdict.reason, steps }
+      return { kind: 'rejected', detail: verdict.reason, steps }
     case 'inconclusive':
-      return { kind: 'no-key', error: verdict.error, steps }
+      return { kind: 'inconclusive', error: verdict.error, steps }
   }
 }
 
-const WITNESSED: Readonly<Record<CosignAttestor['kind'], string>> = {
+const VERIFIED_DETAIL: Readonly<Record<CosignAttestor['kind'], string>> = {
   'cosign-key': 'signature and logs verify',
   'cosign-keyless': 'signature, identity and logs verify',
   'cosign-certificate': 'signature and certificate verify',
@@ -110,23 +115,25 @@ const WITNESSED: Readonly<Record<CosignAttestor['kind'], string>> = {
 
 /** A rejection that keeps the steps passed so far. */
 function failed({ steps = [] }: SignatureVerdict, check: string, detail: string): SignatureVerdict {
-  return { kind: 'no', detail, steps: [...steps, { check, passed: false, detail }] }
+  return { kind: 'rejected', detail, steps: [...steps, { check, passed: false, detail }] }
 }
 
-async function materialOf(
+async function cachedSignerAndTrust(
   attestor: CosignAttestor,
   trusts: Cache<SignerAndTrust>,
 ): Promise<SignerAndTrust> {
   const known = trusts.get(attestor.hash, 0)
   if (known !== undefined) return known
-  const { loadMaterial } = await import('./sigstore/attestor.ts')
+  const { loadSignerAndTrust } = await import('./sigstore/attestor.ts')
   // Attestors with the same trust settings share the parsed trust.
   const shared = JSON.stringify(attestor.trust ?? null)
-  const material = await loadMaterial(attestor, trusts.get(shared, 0)?.trust).catch(couldNotLoad)
-  const { trust } = material
+  const loaded = await loadSignerAndTrust(attestor, trusts.get(shared, 0)?.trust).catch(
+    couldNotLoad,
+  )
+  const { trust } = loaded
   trusts.set(shared, { trust }, Number.POSITIVE_INFINITY)
-  trusts.set(attestor.hash, material, Number.POSITIVE_INFINITY)
-  return material
+  trusts.set(attestor.hash, loaded, Number.POSITIVE_INFINITY)
+  return loaded
 }
 
 /** The attestor was validated when its policy loaded, so a failure now is the runtime's. */
@@ -138,7 +145,7 @@ function couldNotLoad(cause: unknown): never {
 
 /** Compares signed annotations only: anyone with push access can change those of a layer. */
 function checkAnnotations(
-  checked: SignatureVerdict,
+  result: SignatureVerdict,
   { annotations = {} }: SignedContent,
   attestor: CosignAttestor,
 ): SignatureVerdict {
@@ -147,28 +154,28 @@ function checkAnnotations(
     const found = Object.hasOwn(annotations, name) ? annotations[name] : undefined
     if (found === expected) continue
     const what = `signed annotation ${JSON.stringify(name)}`
-    return failed(checked, 'annotations', `${what} is ${quote(found)}, expected ${quote(expected)}`)
+    return failed(result, 'annotations', `${what} is ${quote(found)}, expected ${quote(expected)}`)
   }
-  if (wanted.length === 0) return checked
+  if (wanted.length === 0) return result
   const detail = `signed with ${wanted.map(([name]) => name).join(', ')}`
   const passed = { check: 'annotations', passed: true, detail }
-  return { ...checked, steps: [...(checked.steps ?? []), passed] }
+  return { ...result, steps: [...(result.steps ?? []), passed] }
 }
 
 async function checkWith(
   key: VerifyingKey,
   { message, signature }: SignedContent,
   hashAlgorithm: HashAlgorithm | undefined,
-): Promise<CheckedByKey> {
+): Promise<KeyVerdict> {
   const algorithm = await key.verify(message, signature, hashAlgorithm)
   const step = (passed: boolean, detail: string) => [{ check: 'signature', passed, detail }]
   if (algorithm === undefined) {
     const detail = `signature is not by this ${key.name} key`
-    return { kind: 'no', detail, steps: step(false, detail) }
+    return { kind: 'rejected', detail, steps: step(false, detail) }
   }
-  const detail = `signature verifies (${spell(algorithm)})`
+  const detail = `signature verifies (${describeAlgorithm(algorithm)})`
   const signer = `${key.name} key sha256:${key.fingerprint}`
-  return { kind: 'yes', algorithm, signer, detail, steps: step(true, detail) }
+  return { kind: 'verified', algorithm, signer, detail, steps: step(true, detail) }
 }
 
 /** Finding and parsing a key costs more than verifying with it, so it is imported once per isolate. */
@@ -184,6 +191,6 @@ async function importOnce(
   return key
 }
 
-function spell({ scheme, hash }: SignatureAlgorithm): string {
+function describeAlgorithm({ scheme, hash }: SignatureAlgorithm): string {
   return hash === undefined ? scheme : `${scheme}, ${hash}`
 }

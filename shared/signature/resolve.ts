@@ -26,7 +26,7 @@ export async function resolveAttestor(
       const { key, ...fields } = filled
       const attestor = await createCosignKeyAttestor({ ...fields, ...key })
       // `createCosignKeyAttestor` validates only the key.
-      if (attestor.trust !== undefined) await (await sigstore()).loadMaterial(attestor)
+      if (attestor.trust !== undefined) await (await sigstore()).loadSignerAndTrust(attestor)
       return attestor
     }
     case 'cosign-keyless':

@@ -46,7 +46,7 @@ export function readStatement(
     const first = dig(named[0], 'digest', 'sha256')
     throw malformed(`statement is about sha256 ${quote(first)}, expected ${hex}`)
   }
-  return { predicateType, annotations: textsOf(dig(subject, 'annotations')) }
+  return { predicateType, annotations: stringMembers(dig(subject, 'annotations')) }
 }
 
 /** Thrown for a statement whose predicate type was not requested. */
@@ -75,11 +75,11 @@ export function unwantedPredicate(
  * The string members of an object; none for other values. Keys are untrusted, so the record has no
  * prototype.
  */
-export function textsOf(value: JsonValue | undefined): Readonly<Record<string, string>> {
-  const texts: Record<string, string> = Object.create(null)
-  if (!isJsonObject(value)) return texts
+export function stringMembers(value: JsonValue | undefined): Readonly<Record<string, string>> {
+  const strings: Record<string, string> = Object.create(null)
+  if (!isJsonObject(value)) return strings
   for (const [key, member] of Object.entries(value)) {
-    if (typeof member === 'string') texts[key] = member
+    if (typeof member === 'string') strings[key] = member
   }
-  return texts
+  return strings
 }

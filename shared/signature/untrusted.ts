@@ -79,7 +79,7 @@ export function readSignature(value: JsonValue | undefined, what: string): Bytes
 }
 
 /** True when the text is exactly this digest (lower case), compared as bytes. */
-export function isDigest(text: JsonValue | undefined, digest: string): boolean {
+export function equalsDigest(text: JsonValue | undefined, digest: string): boolean {
   const actual = typeof text === 'string' ? digestBytes(text) : undefined
   const expected = digestBytes(digest)
   return actual !== undefined && expected !== undefined && equal(actual, expected)

@@ -11,7 +11,7 @@ import type { Minted } from '#test/fakes/pki.ts'
 import type { Registries } from '#test/fakes/registries.ts'
 
 /** An image's architecture, and the signatures and attestations to attach. */
-export interface Material {
+export interface PublishOptions {
   architecture?: string
   /** Notary Project signatures, each by a chain of certificates. */
   notary?: readonly (readonly Minted[])[]
@@ -30,28 +30,28 @@ const NOTARY_SIGNATURE = 'application/vnd.cncf.notary.signature'
 export async function publish(
   registries: Registries,
   reference: string,
-  material: Material = {},
+  options: PublishOptions = {},
 ): Promise<Descriptor> {
   const { registry: host, repository, tag } = parseReference(reference)
   const registry = await registries.at(host)
   const target: PushTarget = { url: registry.url, repository }
-  const { architecture } = material
+  const { architecture } = options
   const image = await pushImage(target, {
     text: reference,
     ...(tag !== undefined && { tag }),
     ...(architecture !== undefined && { architecture }),
   })
   const signed = { descriptor: image, reference: `${host}/${repository}` }
-  for (const chain of material.notary ?? []) await signNotary(target, image, chain)
-  const signers = material.cosign ?? []
-  if (signers.length > 0) await signImage(target, signed, signers, material.layout ?? 'tag')
-  for (const { artifactType, payload, notary } of material.referrers ?? []) {
+  for (const chain of options.notary ?? []) await signNotary(target, image, chain)
+  const signers = options.cosign ?? []
+  if (signers.length > 0) await signImage(target, signed, signers, options.layout ?? 'tag')
+  for (const { artifactType, payload, notary } of options.referrers ?? []) {
     const bytes = Buffer.from(JSON.stringify(payload))
     const layers = [{ mediaType: 'application/json', bytes }]
     const referrer = await pushReferrer(target, image, { artifactType, layers })
     if (notary !== undefined) await signNotary(target, referrer, notary)
   }
-  for (const { predicateType, predicate, by } of material.attestations ?? []) {
+  for (const { predicateType, predicate, by } of options.attestations ?? []) {
     await attest(target, signed, by, { predicateType, predicate, layout: 'dsse' })
   }
   return image

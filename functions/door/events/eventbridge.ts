@@ -9,7 +9,7 @@ import {
   MAX_SINK_ANSWER_BYTES,
 } from '#shared/limits.ts'
 import type { FetchPort, HashPort } from '#shared/ports.ts'
-import { readBody } from '#shared/registry/body.ts'
+import { readResponseBody } from '#shared/registry/body.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'
 import { DeliveryError, demandSuccess, type Sink } from './delivery.ts'
 
@@ -66,7 +66,7 @@ export function eventBridgeSink(
       signal,
     })
     const reader = { signal, onBytes() {} }
-    const answer = await readBody(response, MAX_SINK_ANSWER_BYTES, reader, 'PutEvents')
+    const answer = await readResponseBody(response, MAX_SINK_ANSWER_BYTES, reader, 'PutEvents')
     demandSuccess(response.status)
     return refusedIn(answer, entries.length)
   }

@@ -14,7 +14,7 @@ import type {
   VaultPublicKey,
   VaultVerification,
 } from '#shared/ports.ts'
-import { discard, readBody } from '#shared/registry/body.ts'
+import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { callKms } from './call.ts'
 import { describeVaultError, VaultAnswerError, VaultStatusError } from './vault-error.ts'
 
@@ -100,7 +100,7 @@ function checkedToken(token: string): string {
 async function readData(response: Response, signal: AbortSignal): Promise<Data> {
   const reader = { signal, onBytes: () => {} }
   try {
-    const bytes = await readBody(response, MAX_VAULT_ANSWER_BYTES, reader, 'answer')
+    const bytes = await readResponseBody(response, MAX_VAULT_ANSWER_BYTES, reader, 'answer')
     const bounds = { maxDepth: MAX_VAULT_DEPTH, maxValues: MAX_DOCUMENT_VALUES }
     const answer = decodeJson(bytes, bounds)
     const data = isJsonObject(answer) ? getOwn(answer, 'data') : undefined

@@ -1,7 +1,7 @@
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { fetchFrom } from '#functions/platform/ports.ts'
 import { MAX_ETAG_CHARS, MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
-import { discard, readBody } from '#shared/registry/body.ts'
+import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { asBundleFault, unavailable } from '../faults.ts'
 import { readR2 } from './r2.ts'
 import { s3Request } from './s3.ts'
@@ -55,7 +55,7 @@ async function get(
     throw unavailable(`answered ${response.status}${HINTS[response.status] ?? ''}`)
   }
   const reader = { signal, onBytes() {} }
-  const file = await readBody(response, MAX_POLICY_BUNDLE_BYTES, reader, 'policy bundle')
+  const file = await readResponseBody(response, MAX_POLICY_BUNDLE_BYTES, reader, 'policy bundle')
   return { status: 'found', file, etag: usableEtag(response.headers.get('etag')) }
 }
 

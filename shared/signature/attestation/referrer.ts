@@ -6,7 +6,7 @@ import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/ex
 import { notaryLayout } from '../notary/image.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { AttestationVerification, NotaryAttestor, VerifiedPayload } from '../types.ts'
-import { dig, isDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, equalsDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { conclude } from './verdict.ts'
 
 /** What some registries put for `artifactType` when the writer gave none. */
@@ -54,11 +54,11 @@ export async function examineReferrers(
         now,
         revocation,
       })
-      const checked = toChecked(await examineLayout(signatures, false))
-      if (checked.kind !== 'yes') return checked
+      const verdict = toVerdict(await examineLayout(signatures, false))
+      if (verdict.kind !== 'verified') return verdict
       const bytes = await registry.blob(subject.repository, layer, MAX_BLOB_BYTES)
       payloads.set(rank, { bytes, blob: { digest: layer.digest, size: layer.size } })
-      return checked
+      return verdict
     },
   }
   const result = await examineLayout(layout, false)
@@ -92,7 +92,7 @@ async function findReferrers(
         return undefined
       }
       const about = dig(json, 'subject', 'digest')
-      if (!isDigest(about, subject.digest)) {
+      if (!equalsDigest(about, subject.digest)) {
         throw malformed(`referrer is about ${quote(about)}, expected ${subject.digest}`)
       }
       const layers = dig(json, 'layers')
@@ -106,16 +106,16 @@ async function findReferrers(
 }
 
 /** The verdict on one referrer from its signatures. Throws when they could not be read. */
-function toChecked(found: Awaited<ReturnType<typeof examineLayout>>): SignatureVerdict {
+function toVerdict(found: Awaited<ReturnType<typeof examineLayout>>): SignatureVerdict {
   const { signer, candidates, fault, omitted } = found
   const details = candidates.map(({ detail }) => detail)
-  if (signer !== undefined) return { kind: 'yes', signer, detail: details.at(-1) ?? '' }
+  if (signer !== undefined) return { kind: 'verified', signer, detail: details.at(-1) ?? '' }
   // Thrown instead of returned, so that the other referrers are still examined.
   if (fault !== undefined) throw fault
   if (omitted > 0) {
     const error = new AdmissionError('REGISTRY_TOO_LARGE', 'more signatures than are looked at')
-    return { kind: 'no-key', error }
+    return { kind: 'inconclusive', error }
   }
   const detail = details.slice(0, 3).join('; ') || 'it has no Notary Project signature'
-  return { kind: 'no', detail }
+  return { kind: 'rejected', detail }
 }

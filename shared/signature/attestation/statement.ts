@@ -65,9 +65,9 @@ async function examineNewestFirst(
       }
     },
     async check({ rank, content }) {
-      const checked = await check(content)
-      if (checked.kind === 'yes') payloads.set(rank, payloadOf(content))
-      return checked
+      const verdict = await check(content)
+      if (verdict.kind === 'verified') payloads.set(rank, payloadOf(content))
+      return verdict
     },
   }
   const result = await examineLayout(layout, false)

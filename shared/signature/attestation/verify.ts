@@ -45,17 +45,17 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
     recallAttestation(reference, attestation, attestor, cluster) {
       const { digest } = reference
       if (digest === undefined) return undefined
-      const id = idOf(repositoryOf(reference), digest, attestation, attestor, cluster)
+      const id = cacheKey(repositoryOf(reference), digest, attestation, attestor, cluster)
       return verdicts.get(id, now())
     },
     async verifyAttestation(image, attestation, attestor, context) {
       const { repository, descriptor } = image
-      const id = idOf(repository, descriptor.digest, attestation, attestor, context.cluster)
+      const id = cacheKey(repository, descriptor.digest, attestation, attestor, context.cluster)
       const known = verdicts.get(id, now())
       if (known !== undefined) return known
       const examined = examine(image, attestation, attestor, context, sources)
-      const verification = await examined.catch(couldNotTell)
-      keep(verdicts, id, verification, now())
+      const verification = await examined.catch(inconclusive)
+      cacheVerdict(verdicts, id, verification, now())
       return verification
     },
     async readPayload(reference, attestation, attestor, blob, registry) {
@@ -69,7 +69,7 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
   }
 }
 
-function idOf(
+function cacheKey(
   { host, repository }: Repository,
   digest: string,
   attestation: Attestation,
@@ -84,7 +84,7 @@ function idOf(
  * Caches a success for long and a rejection briefly, since an attestation may be pushed next.
  * Inconclusive verdicts are not cached, nor is a success whose payload may be superseded.
  */
-function keep(
+function cacheVerdict(
   verdicts: AttestationCache,
   id: string,
   verification: AttestationVerification,
@@ -131,7 +131,7 @@ async function examine(
 }
 
 /** The contract is "never throws", so even a fault of our own becomes a verdict. */
-function couldNotTell(thrown: unknown): AttestationVerification {
+function inconclusive(thrown: unknown): AttestationVerification {
   const error = toAdmissionError(thrown, 'verifying attestations')
   return { status: 'inconclusive', error, candidates: [] }
 }

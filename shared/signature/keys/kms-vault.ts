@@ -62,7 +62,7 @@ async function toVerifyingKey(answer: VaultPublicKey, target: VaultKey): Promise
   if (key.name !== expected) {
     throw unfit(target, `version ${version} is ${key.name} although its type is ${type}`)
   }
-  return type === 'ed25519' ? notOfDigest(key, target) : key
+  return type === 'ed25519' ? refusingPrehashed(key, target) : key
 }
 
 function ed25519Spki(publicKey: string, target: VaultKey): Bytes {
@@ -76,7 +76,7 @@ function ed25519Spki(publicKey: string, target: VaultKey): Bytes {
  * digest, which is what cosign has Vault sign. The key did make it, so it is not rejected. Nor is
  * it accepted: anyone who can get 32 chosen bytes signed could produce one.
  */
-function notOfDigest(key: VerifyingKey, { name }: VaultKey): VerifyingKey {
+function refusingPrehashed(key: VerifyingKey, { name }: VaultKey): VerifyingKey {
   return {
     ...key,
     async verify(message, signature) {

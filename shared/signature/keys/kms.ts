@@ -59,7 +59,7 @@ class CachedKmsKeys implements KmsKeys {
   readonly #options: KmsKeysOptions
   readonly #cache = new Cache<Entry>()
   /** In-flight fetches by request signal: shared within a request, never across requests. */
-  readonly #underWay = new WeakMap<AbortSignal, Map<string, Promise<FetchedKey>>>()
+  readonly #inFlight = new WeakMap<AbortSignal, Map<string, Promise<FetchedKey>>>()
   #calls = 0
 
   constructor(options: KmsKeysOptions) {
@@ -71,13 +71,13 @@ class CachedKmsKeys implements KmsKeys {
   }
 
   async publicKey(reference: string, signal: AbortSignal): Promise<VerifyingKey> {
-    return (await this.#have(this.#locate(reference), signal)).key
+    return (await this.#cachedKey(this.#locate(reference), signal)).key
   }
 
   async confirm(reference: string, call: ConfirmCall, signal: AbortSignal): Promise<boolean> {
     if (this.#options.verifyRemotely !== true) return true
     const at = this.#locate(reference)
-    const fetched = await this.#have(at, signal)
+    const fetched = await this.#cachedKey(at, signal)
     this.#calls++
     try {
       return await fetched.verify(call, signal)
@@ -118,7 +118,7 @@ class CachedKmsKeys implements KmsKeys {
     }
   }
 
-  async #have(at: ServiceKey, signal: AbortSignal): Promise<FetchedKey> {
+  async #cachedKey(at: ServiceKey, signal: AbortSignal): Promise<FetchedKey> {
     const now = this.#options.now()
     const known = this.#cache.get(at.id, now)
     if (known?.kind === 'refused') throw known.error
@@ -127,10 +127,10 @@ class CachedKmsKeys implements KmsKeys {
   }
 
   #once(id: string, signal: AbortSignal, call: () => Promise<FetchedKey>): Promise<FetchedKey> {
-    const underWay = this.#underWay.get(signal) ?? new Map<string, Promise<FetchedKey>>()
-    this.#underWay.set(signal, underWay)
-    const shared = underWay.get(id) ?? call().finally(() => underWay.delete(id))
-    underWay.set(id, shared)
+    const inFlight = this.#inFlight.get(signal) ?? new Map<string, Promise<FetchedKey>>()
+    this.#inFlight.set(signal, inFlight)
+    const shared = inFlight.get(id) ?? call().finally(() => inFlight.delete(id))
+    inFlight.set(id, shared)
     return shared
   }
 

@@ -10,7 +10,7 @@ import type { HashAlgorithm } from '../types.ts'
 import {
   dig,
   digestHex,
-  isDigest,
+  equalsDigest,
   malformed,
   quote,
   readDescriptor,
@@ -80,7 +80,7 @@ async function readPayloads(
   if (!mayBe(artifactType, OCI11_SIGNATURE)) return undefined
   const manifest = await registry.manifest(storeOf(subject), digest)
   if (manifest === undefined || typeOf(manifest.json) !== OCI11_SIGNATURE) return undefined
-  demandSubject(manifest.json, subject.digest)
+  assertSubject(manifest.json, subject.digest)
   return payloadsIn(manifest, subject, registry)
 }
 
@@ -90,7 +90,7 @@ async function readPayloads(
  * (certificate, key hint, log entries) is not read here: a key comes from the policy only, and for
  * identities the bundle is handed on. Throws AdmissionError, mostly `SIGNATURE_MALFORMED`.
  */
-export async function readBundle(
+export async function readBundleContent(
   bytes: Bytes,
   digest: string,
   manifest: () => Promise<Bytes>,
@@ -138,8 +138,8 @@ async function readReferrer(
     throw unwantedPredicate(stated, wanted)
   const layer = readBundleLayer(manifest.json, subject.digest)
   const bytes = await registry.blob(storeOf(subject), layer, MAX_BLOB_BYTES)
-  const manifestBytes = () => readManifest(subject, registry)
-  return { ...(await readBundle(bytes, subject.digest, manifestBytes, wanted)), blob: layer }
+  const manifestBytes = () => imageManifestBytes(subject, registry)
+  return { ...(await readBundleContent(bytes, subject.digest, manifestBytes, wanted)), blob: layer }
 }
 
 /** The manifest's `artifactType` or, from older clients, the media type of its config. */
@@ -163,15 +163,15 @@ function isBundleManifest(manifest: JsonValue): boolean {
 /**
  * Checks the manifest's own `subject`, which its digest covers; a referrers list proves nothing.
  */
-function demandSubject(manifest: JsonValue, digest: string): void {
+function assertSubject(manifest: JsonValue, digest: string): void {
   const subject = dig(manifest, 'subject', 'digest')
-  if (!isDigest(subject, digest)) {
+  if (!equalsDigest(subject, digest)) {
     throw malformed(`referrer is about ${quote(subject)}, expected ${digest}`)
   }
 }
 
 function readBundleLayer(manifest: JsonValue, digest: string): Descriptor {
-  demandSubject(manifest, digest)
+  assertSubject(manifest, digest)
   const layers = dig(manifest, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('bundle manifest does not have exactly one layer')
@@ -187,10 +187,10 @@ function isBundleType(mediaType: JsonValue | undefined): boolean {
   return typeof mediaType === 'string' && mediaType.startsWith(BUNDLE_PREFIX)
 }
 
-async function readManifest(subject: Subject, registry: RegistrySession): Promise<Bytes> {
+async function imageManifestBytes(subject: Subject, registry: RegistrySession): Promise<Bytes> {
   const manifest = await registry.manifest(subject.repository, subject.digest)
   // A message signature is only meaningful over the image's own bytes, so check the digest again.
-  if (manifest === undefined || !isDigest(manifest.descriptor.digest, subject.digest)) {
+  if (manifest === undefined || !equalsDigest(manifest.descriptor.digest, subject.digest)) {
     throw malformed(`manifest ${subject.digest} is gone`)
   }
   return manifest.bytes

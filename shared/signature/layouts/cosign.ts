@@ -15,11 +15,11 @@ import {
   storeOf,
 } from '../content.ts'
 import { openEnvelope } from '../dsse.ts'
-import { readStatement, textsOf, unwantedPredicate } from '../statement.ts'
+import { readStatement, stringMembers, unwantedPredicate } from '../statement.ts'
 import type { Candidate } from '../types.ts'
 import {
   dig,
-  isDigest,
+  equalsDigest,
   malformed,
   quote,
   readDescriptor,
@@ -136,7 +136,7 @@ async function readPayloadLayer(
   return {
     message,
     signature,
-    annotations: textsOf(optional),
+    annotations: stringMembers(optional),
     layer: readEvidence(annotations, signature),
   }
 }
@@ -220,7 +220,7 @@ function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
     throw malformed(`payload type is ${quote(type)}, expected ${JSON.stringify(PAYLOAD_TYPE)}`)
   }
   const claimed = dig(critical, 'image', 'docker-manifest-digest')
-  if (!isDigest(claimed, digest)) {
+  if (!equalsDigest(claimed, digest)) {
     throw malformed(`payload is about ${quote(claimed)}, expected ${digest}`)
   }
   return dig(json, 'optional')

@@ -15,7 +15,7 @@ export interface Finder {
 }
 
 /** One `Finder` per registry session, collected with the session. */
-export class FoundOnce {
+export class Finders {
   readonly #finders = new WeakMap<RegistrySession, Finder>()
 
   of(registry: RegistrySession): Finder {

@@ -21,10 +21,10 @@ export interface LayoutResult {
 
 /** The verdict on one signature. */
 export type SignatureVerdict = (
-  | { kind: 'yes'; signer: string; detail: string }
-  | { kind: 'no'; detail: string }
+  | { kind: 'verified'; signer: string; detail: string }
+  | { kind: 'rejected'; detail: string }
   /** The key or trust is unavailable. Ends the search, since other signatures would fail alike. */
-  | { kind: 'no-key'; error: AdmissionError }
+  | { kind: 'inconclusive'; error: AdmissionError }
 ) & {
   /** The checks made, including the deciding one. Defaults to a single `signature` step. */
   steps?: readonly CheckStep[]
@@ -56,7 +56,7 @@ export async function examineLayout<Content>(
     result.omitted = omitted
     await examineAll(signatures, result, layout, thorough)
   } catch (thrown) {
-    note(
+    recordError(
       result,
       { source, location: where },
       toAdmissionError(thrown, `looking for signatures at ${where}`),
@@ -98,7 +98,7 @@ async function examineAll<Content>(
       if (found !== undefined) queue.push(...record(result, found, outcome, thorough))
     }
     if (result.signer !== undefined && !thorough) return
-    if (outcomes.some((outcome) => isChecked(outcome) && outcome.kind === 'no-key')) return
+    if (outcomes.some((outcome) => isVerdict(outcome) && outcome.kind === 'inconclusive')) return
   }
 }
 
@@ -113,7 +113,7 @@ type Outcome<Content> =
   | 'omitted'
   | undefined
 
-function isChecked<Content>(outcome: Outcome<Content>): outcome is SignatureVerdict {
+function isVerdict<Content>(outcome: Outcome<Content>): outcome is SignatureVerdict {
   return typeof outcome === 'object' && 'kind' in outcome
 }
 
@@ -126,15 +126,18 @@ function record<Content>(
 ): readonly FoundSignature<Content>[] {
   if (outcome === undefined) return []
   if (outcome === 'omitted') result.omitted++
-  else if (outcome instanceof AdmissionError) note(result, { source, location }, outcome, thorough)
-  else if (isChecked(outcome)) {
-    const verified = outcome.kind === 'yes'
-    const detail = cut(outcome.kind === 'no-key' ? spell(outcome.error) : outcome.detail)
+  else if (outcome instanceof AdmissionError)
+    recordError(result, { source, location }, outcome, thorough)
+  else if (isVerdict(outcome)) {
+    const verified = outcome.kind === 'verified'
+    const detail = truncate(
+      outcome.kind === 'inconclusive' ? describeError(outcome.error) : outcome.detail,
+    )
     const candidate = { source, location, verified, detail }
     const checks = thorough ? { checks: stepsOf(outcome, detail) } : {}
     result.candidates.push({ ...candidate, ...checks })
-    if (outcome.kind === 'yes') result.signer ??= outcome.signer
-    if (outcome.kind === 'no-key') result.fault ??= outcome.error
+    if (outcome.kind === 'verified') result.signer ??= outcome.signer
+    if (outcome.kind === 'inconclusive') result.fault ??= outcome.error
   } else {
     result.omitted += outcome.omitted
     return outcome.signatures
@@ -143,8 +146,8 @@ function record<Content>(
 }
 
 function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly CheckStep[] {
-  const decisive = { check: 'signature', passed: kind === 'yes', detail }
-  const made = (steps ?? [decisive]).map((step) => ({ ...step, detail: cut(step.detail) }))
+  const decisive = { check: 'signature', passed: kind === 'verified', detail }
+  const made = (steps ?? [decisive]).map((step) => ({ ...step, detail: truncate(step.detail) }))
   return [{ check: 'content', passed: true, detail: 'about this image' }, ...made]
 }
 
@@ -152,24 +155,24 @@ function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly Ch
  * Records an error. A content fault only rejects its signature, since anyone with push access can
  * cause one. Any other error may have hidden a valid signature.
  */
-function note(
+function recordError(
   result: LayoutResult,
   where: Pick<Candidate, 'source' | 'location'>,
   error: AdmissionError,
   thorough: boolean,
 ): void {
   const isContent = isContentFault(error)
-  const detail = cut(isContent ? error.message : spell(error))
+  const detail = truncate(isContent ? error.message : describeError(error))
   const checks = thorough ? { checks: [{ check: 'content', passed: false, detail }] } : {}
   result.candidates.push({ ...where, verified: false, detail, ...checks })
   if (!isContent) result.fault ??= error
 }
 
 /** Details are cached with the verdict, and may quote certificate names of any length. */
-function cut(detail: string): string {
+function truncate(detail: string): string {
   return detail.length > MAX_DETAIL_CHARS ? `${detail.slice(0, MAX_DETAIL_CHARS)}…` : detail
 }
 
-function spell(error: AdmissionError): string {
+function describeError(error: AdmissionError): string {
   return `${error.code}: ${error.message}`
 }

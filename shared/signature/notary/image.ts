@@ -5,7 +5,7 @@ import type { FoundSignatures, Subject } from '../content.ts'
 import type { Layout, SignatureVerdict } from '../layouts/examine.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor } from '../types.ts'
-import { dig, isDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, equalsDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'
@@ -80,19 +80,19 @@ async function check(
   const found = await verifyNotary(signature, policy, now)
   switch (found.status) {
     case 'verified':
-      return { kind: 'yes', signer: found.signer, detail: detailOf(found.outcomes) }
+      return { kind: 'verified', signer: found.signer, detail: detailOf(found.outcomes) }
     case 'rejected':
-      return { kind: 'no', detail: found.reason }
+      return { kind: 'rejected', detail: found.reason }
     case 'inconclusive':
       // The envelope and its keys are published content: bad ones are a rejection, not an outage.
       if (['SIGNATURE_MALFORMED', 'KEY_INVALID'].includes(found.error.code)) {
-        return { kind: 'no', detail: found.error.message }
+        return { kind: 'rejected', detail: found.error.message }
       }
       // Thrown so that the search goes on: another signer's revocation status may be known.
       if (found.error.code === 'REVOCATION_UNKNOWN') throw found.error
-      return { kind: 'no-key', error: found.error }
+      return { kind: 'inconclusive', error: found.error }
     case 'skipped':
-      return { kind: 'no', detail: 'nothing was verified' }
+      return { kind: 'rejected', detail: 'nothing was verified' }
     default:
       return unreachable(found)
   }
@@ -133,7 +133,7 @@ async function readReferrer(
   const stated = dig(json, 'artifactType') ?? dig(json, 'config', 'mediaType')
   if (stated !== NOTARY_TYPE) return undefined
   const about = dig(json, 'subject', 'digest')
-  if (!isDigest(about, subject.digest)) {
+  if (!equalsDigest(about, subject.digest)) {
     throw malformed(`referrer is about ${quote(about)}, expected ${subject.digest}`)
   }
   const layers = dig(json, 'layers')

@@ -1,7 +1,7 @@
 import { type Bytes, equal, toHex } from '../../bytes.ts'
 import { locateElement, TAG } from '../der.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { distributionUrls, placeUrls, readExtensions } from '../x509/extensions.ts'
+import { distributionPointUrls, distributionUrls, readExtensions } from '../x509/extensions.ts'
 import { booleanValue, DerReader, dottedOid, malformed, timeOf } from '../x509/reader.ts'
 import {
   asUnknown,
@@ -15,7 +15,7 @@ import {
   unknown,
   unsupported,
   whyNotCurrent,
-} from './statement.ts'
+} from './status.ts'
 import type { CertificateStatus } from './types.ts'
 
 const CRL_NUMBER = '2.5.29.20'
@@ -29,7 +29,7 @@ const FRESHEST_CRL = '2.5.29.46'
 const ENTRY_EXTENSIONS = [REASON_CODE, INVALIDITY_DATE]
 
 /** The certificate to look up in a CRL. */
-export interface CrlQuestion {
+export interface CrlQuery {
   certificate: Certificate
   issuer: Certificate
   /** Epoch milliseconds. */
@@ -44,19 +44,19 @@ export interface CrlQuestion {
  * CRL still revokes its entries, except those on hold. A delta CRL overrides its base. Throws
  * `SIGNATURE_MALFORMED` for a malformed CRL and `KEY_INVALID` for an unsupported issuer key.
  */
-export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<CertificateStatus> {
-  const base = await openList(bytes, question, [ISSUING_DISTRIBUTION_POINT])
+export async function readCrl(bytes: Bytes, query: CrlQuery): Promise<CertificateStatus> {
+  const base = await openList(bytes, query, [ISSUING_DISTRIBUTION_POINT])
   if (typeof base === 'string') return unknown(`the CRL ${base}`)
-  const found = findIn(base, question)
+  const found = findIn(base, query)
   if (found === 'removed') throw malformed('a complete CRL has an entry of a delta CRL')
   const freshest = base.extension(FRESHEST_CRL)
   const isOpen = found.status === 'good' || isHeld(found)
   if (freshest === undefined || !isOpen) return found
-  const delta = await readDelta(base, distributionUrls(freshest), question).catch(asUnknown)
+  const delta = await readDelta(base, distributionUrls(freshest), query).catch(asUnknown)
   // Without the delta CRL the status is unknown, but a hold stays in force.
   if ('status' in delta) return isHeld(found) ? found : delta
   const until = Math.min(base.nextUpdate, delta.nextUpdate)
-  const last = delta.number < base.number ? found : findIn(delta, question)
+  const last = delta.number < base.number ? found : findIn(delta, query)
   if (last === 'removed') return { status: 'good', until }
   // A delta CRL lists only changes.
   const said = last.status === 'good' ? found : last
@@ -66,7 +66,7 @@ export async function readCrl(bytes: Bytes, question: CrlQuestion): Promise<Cert
 /** The status according to one list alone; `removed` for a `removeFromCRL` entry. */
 function findIn(
   { entries, thisUpdate, nextUpdate }: List,
-  { certificate, now }: CrlQuestion,
+  { certificate, now }: CrlQuery,
 ): CertificateStatus | 'removed' {
   const stale = whyNotCurrent(thisUpdate, nextUpdate, now)
   const entry = findEntry(entries, certificate.serial)
@@ -81,11 +81,11 @@ function findIn(
 async function readDelta(
   base: List,
   urls: readonly string[],
-  question: CrlQuestion,
+  query: CrlQuery,
 ): Promise<List | CertificateStatus> {
-  const bytes = await question.fetchDelta(urls)
+  const bytes = await query.fetchDelta(urls)
   const understood = [ISSUING_DISTRIBUTION_POINT, DELTA_INDICATOR]
-  const delta = await openList(bytes, question, understood)
+  const delta = await openList(bytes, query, understood)
   if (typeof delta === 'string') return unknown(`the delta CRL ${delta}`)
   const [from, scope] = [delta.extension(DELTA_INDICATOR), ISSUING_DISTRIBUTION_POINT]
   if (from === undefined) return unknown('the delta CRL is none')
@@ -104,7 +104,7 @@ type List = Exclude<Awaited<ReturnType<typeof openList>>, string>
  */
 async function openList(
   bytes: Bytes,
-  { certificate, issuer }: CrlQuestion,
+  { certificate, issuer }: CrlQuery,
   understood: readonly string[],
 ) {
   const outer = DerReader.only(bytes, 'CRL')
@@ -181,7 +181,7 @@ function whyNotInScope(
     return 'is for another kind of certificates'
   }
   if (point === undefined) return undefined
-  const shared = placeUrls(point.content).some((url) => crlUrls.includes(url))
+  const shared = distributionPointUrls(point.content).some((url) => crlUrls.includes(url))
   return shared ? undefined : 'is for another distribution point'
 }
 
@@ -198,7 +198,7 @@ function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
     const number = locate(entries, entry.start, TAG.integer)
     const time = locateElement(entries, number.end)
     if (time === undefined || time.end > entry.end) throw broken()
-    if (time.end < entry.end) demandKnown(entries, time.end, entry.end)
+    if (time.end < entry.end) assertSupportedExtensions(entries, time.end, entry.end)
     if (equal(withoutZeros(entries.subarray(number.start, number.end)), wanted)) {
       found ??= entries.subarray(entry.start, entry.end)
     }
@@ -207,7 +207,7 @@ function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
   return found
 }
 
-function demandKnown(entries: Bytes, from: number, end: number): void {
+function assertSupportedExtensions(entries: Bytes, from: number, end: number): void {
   const list = locate(entries, from, TAG.sequence)
   if (list.end !== end) throw broken()
   for (let at = list.start; at < list.end; ) {

@@ -17,7 +17,7 @@ import type { Certificate } from '../x509/certificate.ts'
 import { printName } from '../x509/name.ts'
 import { readCrl } from './crl.ts'
 import { encodeRequest, readOcsp } from './ocsp.ts'
-import { asUnknown, isHeld, unknown } from './statement.ts'
+import { asUnknown, isHeld, unknown } from './status.ts'
 import type { CertificateStatus, RevocationSource, RevocationStatus } from './types.ts'
 
 export interface RevocationOptions {
@@ -78,19 +78,21 @@ class ReviewSource implements RevocationSource {
   async status(chain: readonly Certificate[], signedAt?: number): Promise<RevocationStatus> {
     const named = chain.slice(0, -1).flatMap((certificate, index) => {
       const issuer = chain[index + 1]
-      return issuer === undefined || !namesAnybody(certificate) ? [] : [{ certificate, issuer }]
+      return issuer === undefined || !hasRevocationInfo(certificate)
+        ? []
+        : [{ certificate, issuer }]
     })
-    const findings = await Promise.all(
+    const results = await Promise.all(
       named.map(async ({ certificate, issuer }) => {
-        const finding = await this.#once(certificate, issuer)
-        return { finding, name: printName(certificate.subject) }
+        const result = await this.#once(certificate, issuer)
+        return { result, name: printName(certificate.subject) }
       }),
     )
     let doubt: string | undefined
-    for (const { finding, name } of findings) {
-      if (finding.status === 'unknown') doubt ??= `${name}: ${finding.detail}`
-      if (finding.status !== 'revoked') continue
-      const { invalidFrom, reason } = finding
+    for (const { result, name } of results) {
+      if (result.status === 'unknown') doubt ??= `${name}: ${result.detail}`
+      if (result.status !== 'revoked') continue
+      const { invalidFrom, reason } = result
       if (signedAt !== undefined && invalidFrom !== undefined && signedAt < invalidFrom) continue
       return { status: 'revoked', detail: `${name} is revoked (${reason})` }
     }
@@ -102,8 +104,8 @@ class ReviewSource implements RevocationSource {
   /** The cache key includes the issuer's key, since two issuers may share a name. */
   async #once(certificate: Certificate, issuer: Certificate): Promise<CertificateStatus> {
     const id = toHex(await sha256(concat(certificate.der, issuer.spki)))
-    const kept = this.#known.get(id, this.#now())
-    if (kept !== undefined) return kept
+    const cached = this.#known.get(id, this.#now())
+    if (cached !== undefined) return cached
     const asked = this.#asked.get(id) ?? this.#ask(certificate, issuer, id)
     this.#asked.set(id, asked)
     return asked
@@ -117,17 +119,17 @@ class ReviewSource implements RevocationSource {
   ): Promise<CertificateStatus> {
     const { ocspUrls, crlUrls } = certificate
     const attempts = [
-      ...askable(ocspUrls).map((url) => () => this.#askOcsp(url, certificate, issuer)),
-      ...askable(crlUrls).map((url) => () => this.#askCrl(url, certificate, issuer)),
+      ...httpUrls(ocspUrls).map((url) => () => this.#askOcsp(url, certificate, issuer)),
+      ...httpUrls(crlUrls).map((url) => () => this.#askCrl(url, certificate, issuer)),
     ]
     const doubts: string[] = []
     for (const attempt of attempts) {
-      const finding = await attempt().catch(asUnknown)
-      if (finding.status !== 'unknown') {
-        this.#known.set(id, finding, Math.min(finding.until, this.#now() + longestOf(finding)))
-        return finding
+      const result = await attempt().catch(asUnknown)
+      if (result.status !== 'unknown') {
+        this.#known.set(id, result, Math.min(result.until, this.#now() + maxTtlOf(result)))
+        return result
       }
-      doubts.push(finding.detail)
+      doubts.push(result.detail)
     }
     return unknown(doubts.join('; ') || 'it names no address that can be asked')
   }
@@ -146,9 +148,9 @@ class ReviewSource implements RevocationSource {
     // their response to this very moment.
     const now = this.#now()
     const isGood = async (responder: Certificate) => {
-      for (const list of askable(responder.crlUrls)) {
-        const finding = await this.#askCrl(list, responder, issuer).catch(asUnknown)
-        if (finding.status !== 'unknown') return finding.status === 'good'
+      for (const list of httpUrls(responder.crlUrls)) {
+        const result = await this.#askCrl(list, responder, issuer).catch(asUnknown)
+        if (result.status !== 'unknown') return result.status === 'good'
       }
       return false
     }
@@ -162,8 +164,9 @@ class ReviewSource implements RevocationSource {
   ): Promise<CertificateStatus> {
     const bytes = await this.#list(url)
     const fetchDelta = async (urls: readonly string[]) => {
-      const [first] = askable(urls)
-      if (first === undefined) throw cannotTell('its delta CRL is at no address that can be asked')
+      const [first] = httpUrls(urls)
+      if (first === undefined)
+        throw revocationUnknown('its delta CRL is at no address that can be asked')
       return this.#list(first)
     }
     return readCrl(bytes, { certificate, issuer, now: this.#now(), fetchDelta })
@@ -178,29 +181,29 @@ class ReviewSource implements RevocationSource {
   async #get(kind: 'ocsp' | 'crl', url: URL, maxBytes: number): Promise<Bytes> {
     const { status, body } = await this.#fetch[kind]({ url, maxBytes }, this.#review)
     if (status === 200) return body
-    throw cannotTell(`${url.host}: answered ${status}`)
+    throw revocationUnknown(`${url.host}: answered ${status}`)
   }
 }
 
-function cannotTell(message: string): AdmissionError {
+function revocationUnknown(message: string): AdmissionError {
   return new AdmissionError('REVOCATION_UNKNOWN', message)
 }
 
 /** The longest time to cache a status. A hold may be lifted at any moment. */
-function longestOf(finding: CertificateStatus): number {
-  return isHeld(finding) ? REJECTION_TTL_MS : MAX_REVOCATION_TTL_MS
+function maxTtlOf(result: CertificateStatus): number {
+  return isHeld(result) ? REJECTION_TTL_MS : MAX_REVOCATION_TTL_MS
 }
 
 /**
  * False for a certificate whose issuer offers neither OCSP nor CRLs: it is treated as good, as the
  * Notary Project specifies.
  */
-function namesAnybody({ ocspUrls = [], crlUrls }: Certificate): boolean {
+function hasRevocationInfo({ ocspUrls = [], crlUrls }: Certificate): boolean {
   return ocspUrls.length > 0 || crlUrls !== undefined
 }
 
 /** The first few HTTP(S) URLs. LDAP and FTP are not supported. */
-function askable(urls: readonly string[] = []): readonly URL[] {
+function httpUrls(urls: readonly string[] = []): readonly URL[] {
   return urls
     .flatMap((url) => (/^https?:/i.test(url) && URL.canParse(url) ? [new URL(url)] : []))
     .slice(0, MAX_REVOCATION_URLS)

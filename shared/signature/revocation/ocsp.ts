@@ -18,7 +18,7 @@ import {
   unknown,
   unsupported,
   whyNotCurrent,
-} from './statement.ts'
+} from './status.ts'
 import type { CertificateStatus } from './types.ts'
 
 const BASIC_RESPONSE = '1.3.6.1.5.5.7.48.1.1'
@@ -35,7 +35,7 @@ const REFUSALS: Readonly<Record<number, string>> = {
 }
 
 /** The certificate that an OCSP response must cover, and the time of the check. */
-export interface OcspQuestion {
+export interface OcspQuery {
   certificate: Certificate
   issuer: Certificate
   /** Epoch milliseconds. */
@@ -52,7 +52,7 @@ export interface OcspQuestion {
 export async function encodeRequest(certificate: Certificate, issuer: Certificate): Promise<Bytes> {
   const [name, key] = await Promise.all([
     digest('SHA-1', issuer.subject.der),
-    digest('SHA-1', keyOf(issuer)),
+    digest('SHA-1', publicKeyBits(issuer)),
   ])
   const algorithm = encodeDer(TAG.sequence, encodeDer(TAG.oid, SHA1_OID), encodeDer(TAG.null))
   const id = encodeDer(
@@ -74,7 +74,7 @@ const SHA1_OID = Uint8Array.of(0x2b, 0x0e, 0x03, 0x02, 0x1a)
  * delegated responder. Throws `SIGNATURE_MALFORMED` for a malformed response and `KEY_INVALID` for
  * an unsupported key.
  */
-export async function readOcsp(bytes: Bytes, question: OcspQuestion): Promise<CertificateStatus> {
+export async function readOcsp(bytes: Bytes, query: OcspQuery): Promise<CertificateStatus> {
   const outer = DerReader.only(bytes, 'OCSP response')
   const code = smallInteger(outer.next(ENUMERATED).content, 'OCSP response status')
   if (code !== 0) return unknown(`the responder answers ${REFUSALS[code] ?? code}`)
@@ -94,9 +94,9 @@ export async function readOcsp(bytes: Bytes, question: OcspQuestion): Promise<Ce
     parsed.responder,
     { message: data.whole, ...signed },
     certificates ? parseCertificates(certificates.content) : [],
-    question,
+    query,
   )
-  return fault === undefined ? findingOf(parsed, question) : unknown(fault)
+  return fault === undefined ? statusOf(parsed, query) : unknown(fault)
 }
 
 /** The responder's Name, or the SHA-1 of its public key. */
@@ -135,17 +135,16 @@ async function whyNotAuthorised(
   id: ResponderId,
   signed: { message: Bytes; algorithm: Bytes; signature: Bytes },
   certificates: readonly Certificate[],
-  question: OcspQuestion,
+  query: OcspQuery,
 ): Promise<string | undefined> {
   let fault = 'the OCSP response is signed by another responder'
-  for (const candidate of [question.issuer, ...certificates]) {
+  for (const candidate of [query.issuer, ...certificates]) {
     if (!(await isNamed(candidate, id))) continue
     if (!(await isSignedBy(candidate.spki, signed.message, signed))) {
       fault = 'the OCSP response is not signed by who it says'
       continue
     }
-    const why =
-      candidate === question.issuer ? undefined : await whyNotResponder(candidate, question)
+    const why = candidate === query.issuer ? undefined : await whyNotResponder(candidate, query)
     if (why === undefined) return undefined
     fault = `the responder ${why}`
   }
@@ -154,12 +153,12 @@ async function whyNotAuthorised(
 
 async function isNamed(candidate: Certificate, id: ResponderId): Promise<boolean> {
   if ('name' in id) return equal(candidate.subject.der, id.name)
-  return equal(await digest('SHA-1', keyOf(candidate)), id.keyHash)
+  return equal(await digest('SHA-1', publicKeyBits(candidate)), id.keyHash)
 }
 
 async function whyNotResponder(
   responder: Certificate,
-  { issuer, now, isGood }: OcspQuestion,
+  { issuer, now, isGood }: OcspQuery,
 ): Promise<string | undefined> {
   const { extendedKeyUsage, keyUsage, unhandled, ocspNoCheck } = responder
   if (!extendedKeyUsage?.purposes.includes(OCSP_SIGNING)) return 'is not for OCSP'
@@ -172,9 +171,9 @@ async function whyNotResponder(
 }
 
 /** The status in the SingleResponse for this certificate. */
-async function findingOf(
+async function statusOf(
   { responses, extensions }: ReturnType<typeof parseData>,
-  { certificate, issuer, now }: OcspQuestion,
+  { certificate, issuer, now }: OcspQuery,
 ): Promise<CertificateStatus> {
   for (const { tag, content } of responses) {
     if (tag !== TAG.sequence) throw malformed('an OCSP response is no sequence')
@@ -245,7 +244,7 @@ async function isAbout(
   if (hash === undefined || !equal(number, serial)) return false
   return (
     equal(name, await digest(hash, issuer.subject.der)) &&
-    equal(key, await digest(hash, keyOf(issuer)))
+    equal(key, await digest(hash, publicKeyBits(issuer)))
   )
 }
 
@@ -260,7 +259,7 @@ function hashNameOf(algorithm: Bytes): string | undefined {
 }
 
 /** The bits of the public key, without its algorithm. */
-function keyOf({ spki }: Certificate): Bytes {
+function publicKeyBits({ spki }: Certificate): Bytes {
   const reader = DerReader.only(spki, 'public key')
   reader.next(TAG.sequence)
   return reader.next(TAG.bitString).content.subarray(1)

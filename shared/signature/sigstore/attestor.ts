@@ -28,7 +28,7 @@ export async function createKeylessAttestor(
   },
 ): Promise<CosignKeylessAttestor> {
   const attestor = await withHash({ ...fields, kind: 'cosign-keyless' as const })
-  await loadMaterial(attestor)
+  await loadSignerAndTrust(attestor)
   return attestor
 }
 
@@ -40,7 +40,7 @@ export async function createCertificateAttestor(
   fields: CosignOptions & { certificate?: string; chain?: string },
 ): Promise<CosignCertificateAttestor> {
   const attestor = await withHash({ ...fields, kind: 'cosign-certificate' as const })
-  await loadMaterial(attestor)
+  await loadSignerAndTrust(attestor)
   return attestor
 }
 
@@ -48,14 +48,14 @@ export async function createCertificateAttestor(
  * Parses an attestor's signer and, unless `loaded` is given, its trust. This takes milliseconds, so
  * cache the result. Throws `CONFIG_INVALID` or `POLICY_INVALID`.
  */
-export async function loadMaterial(
+export async function loadSignerAndTrust(
   attestor: CosignAttestor,
   loaded?: Trust,
 ): Promise<SignerAndTrust> {
   const signer = await signerOf(attestor)
   // Without `trust`, neither a log entry nor an SCT is required.
-  const nobody = { ignoreTlog: true, ignoreSct: true }
-  const trust = loaded ?? (await createTrust(attestor.trust ?? nobody))
+  const withoutLogs = { ignoreTlog: true, ignoreSct: true }
+  const trust = loaded ?? (await createTrust(attestor.trust ?? withoutLogs))
   return { trust, ...(signer === undefined ? {} : { signer }) }
 }
 

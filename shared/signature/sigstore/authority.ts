@@ -12,21 +12,21 @@ import {
 import { CODE_SIGNING } from '../x509/leaf.ts'
 
 /** A validity period in epoch milliseconds, both ends inclusive. */
-export interface Window {
+export interface Validity {
   from: number
   until: number
 }
 
 /** An unbounded validity period. */
-export const ALWAYS: Window = { from: Number.NEGATIVE_INFINITY, until: Number.POSITIVE_INFINITY }
+export const ALWAYS: Validity = { from: Number.NEGATIVE_INFINITY, until: Number.POSITIVE_INFINITY }
 
 /** True when the instant is within the period. */
-export function isWithin({ from, until }: Window, at: number): boolean {
+export function isWithin({ from, until }: Validity, at: number): boolean {
   return from <= at && at <= until
 }
 
 /** A CA certificate that may issue signing certificates. Its chain is verified except for time. */
-export interface Issuer extends Window {
+export interface Issuer extends Validity {
   /** From the issuer to the trust anchor. */
   chain: readonly Certificate[]
 }
@@ -38,7 +38,7 @@ export interface Issuer extends Window {
  */
 export async function issuersOf(
   certificates: readonly Certificate[],
-  window: Window,
+  validity: Validity,
 ): Promise<readonly Issuer[]> {
   let issuers: Issuer[] = []
   for (const [index, certificate] of certificates.entries()) {
@@ -46,7 +46,7 @@ export async function issuersOf(
     // A broken link cuts the certificates below it off from the anchor.
     if (below !== undefined && !(await isSignedBy(below, certificate))) issuers = []
     if (await hasUsableKey(certificate)) {
-      issuers.push({ chain: certificates.slice(index), ...window })
+      issuers.push({ chain: certificates.slice(index), ...validity })
     }
   }
   return issuers.filter(({ chain }) => isAuthority(chain))
@@ -60,16 +60,16 @@ function isAuthority(chain: readonly Certificate[]): boolean {
 
 /** Also false when the issuer's key is unsupported. */
 async function isSignedBy(certificate: Certificate, issuer: Certificate): Promise<boolean> {
-  return (await unlessUnfitKey(isIssuedBy(certificate, issuer))) === true
+  return (await unlessUnsupportedKey(isIssuedBy(certificate, issuer))) === true
 }
 
 /** Importing the key also caches it for later verifications. */
 async function hasUsableKey({ spki }: Certificate): Promise<boolean> {
-  return (await unlessUnfitKey(keyOf(spki))) !== undefined
+  return (await unlessUnsupportedKey(keyOf(spki))) !== undefined
 }
 
 /** The promise's value, or undefined when it rejects with `KEY_INVALID`. */
-export async function unlessUnfitKey<T>(settling: Promise<T>): Promise<T | undefined> {
+export async function unlessUnsupportedKey<T>(settling: Promise<T>): Promise<T | undefined> {
   try {
     return await settling
   } catch (thrown) {
@@ -87,7 +87,7 @@ export async function unlessUnfitKey<T>(settling: Promise<T>): Promise<T | undef
 export async function chainOf(
   leaf: Certificate,
   issuers: readonly Issuer[],
-  { times, brought }: { times: readonly number[]; brought: readonly Certificate[] },
+  { times, untrusted }: { times: readonly number[]; untrusted: readonly Certificate[] },
 ): Promise<readonly Certificate[] | string> {
   const isTimely = (issuer: Issuer) =>
     times.every((at) => isWithin(issuer, at) && areValidAt(issuer.chain, at))
@@ -96,9 +96,9 @@ export async function chainOf(
     const [issuer] = chain
     if (issuer !== undefined && (await isIssuedBy(leaf, issuer))) return [leaf, ...chain]
   }
-  if (brought.length > 0) {
+  if (untrusted.length > 0) {
     const anchors = timely.flatMap(({ chain }) => chain.slice(-1))
-    const intermediates = [...timely.flatMap(({ chain }) => chain.slice(0, -1)), ...brought]
+    const intermediates = [...timely.flatMap(({ chain }) => chain.slice(0, -1)), ...untrusted]
     const chain = await buildChain(leaf, { intermediates, anchors, purpose: CODE_SIGNING })
     if (chain !== undefined && times.every((at) => areValidAt(chain, at))) return chain
   }

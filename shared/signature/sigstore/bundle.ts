@@ -17,7 +17,7 @@ import { isSelfIssued } from '../x509/chain.ts'
 import type { OpenedBundle } from './types.ts'
 
 /** A Sigstore bundle, read strictly. Nothing about it is verified. */
-export interface Bundle extends Evidence {
+export interface SigstoreBundle extends Evidence {
   content: { message: MessageSignature } | { envelope: Envelope }
 }
 
@@ -77,34 +77,34 @@ const ALGORITHMS: Readonly<Record<string, HashAlgorithm>> = {
  * unless it has strict base64, one signature, bounded lists, no duplicate entry or timestamp, and
  * the inclusion promise or proof that its version requires. `entries: false` skips the log entries.
  */
-export function readBundle(
+export function parseSigstoreBundle(
   bundle: Uint8Array | OpenedBundle,
   { entries: readsEntries = true } = {},
-): Bundle {
+): SigstoreBundle {
   const opened: OpenedBundle = bundle instanceof Uint8Array ? { json: readJson(bundle) } : bundle
   const { json } = opened
   const mediaType = dig(json, 'mediaType')
   const [, named, plain] = MEDIA_TYPE.exec(typeof mediaType === 'string' ? mediaType : '') ?? []
   const version = named ?? plain
   if (version === undefined) throw malformed(`bundle has the media type ${quote(mediaType)}`)
-  const material = dig(json, 'verificationMaterial')
-  const logged = readsEntries ? dig(material, 'tlogEntries') : undefined
+  const verificationMaterial = dig(json, 'verificationMaterial')
+  const logged = readsEntries ? dig(verificationMaterial, 'tlogEntries') : undefined
   const entries = list(logged, 'log entries').map((entry) => readEntry(entry, version))
-  refuseTwice(
+  refuseDuplicates(
     entries.map(({ logId, logIndex }) => `${toHex(logId)} ${logIndex}`),
     'log entry',
   )
   const timestamps = list(
-    dig(material, 'timestampVerificationData', 'rfc3161Timestamps'),
+    dig(verificationMaterial, 'timestampVerificationData', 'rfc3161Timestamps'),
     'timestamps',
   ).map((each) => base64(dig(each, 'signedTimestamp'), 'timestamp', MAX_TIMESTAMP_BYTES))
-  refuseTwice(timestamps.map(toBase64), 'timestamp')
-  const [certificate, ...intermediates] = readSigner(material, version)
+  refuseDuplicates(timestamps.map(toBase64), 'timestamp')
+  const [certificate, ...intermediates] = readSigner(verificationMaterial, version)
   return { certificate, intermediates, content: readContent(opened), entries, timestamps }
 }
 
 /** In protobuf JSON, null means absent. */
-function readContent({ json, envelope: opened }: OpenedBundle): Bundle['content'] {
+function readContent({ json, envelope: opened }: OpenedBundle): SigstoreBundle['content'] {
   const message = dig(json, 'messageSignature') ?? undefined
   const envelope = dig(json, 'dsseEnvelope') ?? undefined
   if ((message === undefined) === (envelope === undefined)) {
@@ -134,10 +134,13 @@ export function readDigest(
   }
 }
 
-function readSigner(material: JsonValue | undefined, version: string): readonly Certificate[] {
-  const certificate = dig(material, 'certificate') ?? undefined
-  const chain = dig(material, 'x509CertificateChain') ?? undefined
-  const key = dig(material, 'publicKey') ?? undefined
+function readSigner(
+  verificationMaterial: JsonValue | undefined,
+  version: string,
+): readonly Certificate[] {
+  const certificate = dig(verificationMaterial, 'certificate') ?? undefined
+  const chain = dig(verificationMaterial, 'x509CertificateChain') ?? undefined
+  const key = dig(verificationMaterial, 'publicKey') ?? undefined
   if ([certificate, chain, key].filter((each) => each !== undefined).length !== 1) {
     throw malformed('bundle names no signer, or several')
   }
@@ -180,7 +183,7 @@ function readEntry(entry: JsonValue, version: string): LogEntry {
     logId: base64(dig(entry, 'logId', 'keyId'), 'log id', 64),
     logIndex: natural(dig(entry, 'logIndex') ?? 0, 'log index'),
     integratedTime: natural(dig(entry, 'integratedTime') ?? 0, 'integrated time'),
-    ...readBody(dig(entry, 'canonicalizedBody')),
+    ...decodeEntryBody(dig(entry, 'canonicalizedBody')),
     promise: promise === undefined ? undefined : readSignature(promise, 'inclusion promise'),
     proof: proof === undefined ? undefined : readProof(proof),
   }
@@ -190,7 +193,7 @@ function readEntry(entry: JsonValue, version: string): LogEntry {
  * A log entry's body as bytes and as base64, which is canonical because decoding is strict. Throws
  * `SIGNATURE_MALFORMED`.
  */
-export function readBody(value: JsonValue | undefined): Pick<LogEntry, 'body' | 'text'> {
+export function decodeEntryBody(value: JsonValue | undefined): Pick<LogEntry, 'body' | 'text'> {
   const body = base64(value, 'log entry body', 2 * MAX_PAYLOAD_BYTES)
   return { body, text: typeof value === 'string' ? value : '' }
 }
@@ -239,6 +242,6 @@ function list(value: JsonValue | undefined, what: string): readonly JsonValue[] 
   return value
 }
 
-function refuseTwice(ids: readonly string[], what: string): void {
+function refuseDuplicates(ids: readonly string[], what: string): void {
   if (new Set(ids).size !== ids.length) throw malformed(`bundle holds one ${what} twice`)
 }

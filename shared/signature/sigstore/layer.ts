@@ -7,7 +7,7 @@ import { dig, malformed, readJson, readSignature } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { isSelfIssued } from '../x509/chain.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
-import { base64, type Evidence, type LogEntry, natural, readBody } from './bundle.ts'
+import { base64, decodeEntryBody, type Evidence, type LogEntry, natural } from './bundle.ts'
 
 /**
  * Strictly parses the Sigstore annotations of a cosign layer. `reads` selects the parts: a
@@ -20,14 +20,14 @@ export function readLayerEvidence(
 ): Evidence {
   const [signer, ...more] = reads.certificate && certificate ? readPem(certificate) : []
   if (more.length > 0) throw malformed('certificate annotation holds several certificates')
-  const brought = reads.certificate && chain ? readPem(chain) : []
-  if (brought.length > MAX_CHAIN_CERTIFICATES) {
-    throw malformed(`chain of ${brought.length} certificates, at most ${MAX_CHAIN_CERTIFICATES}`)
+  const untrusted = reads.certificate && chain ? readPem(chain) : []
+  if (untrusted.length > MAX_CHAIN_CERTIFICATES) {
+    throw malformed(`chain of ${untrusted.length} certificates, at most ${MAX_CHAIN_CERTIFICATES}`)
   }
   return {
     certificate: signer,
     // cosign includes the root, but trust anchors come from the verifier only.
-    intermediates: brought.filter((each) => !isSelfIssued(each)),
+    intermediates: untrusted.filter((each) => !isSelfIssued(each)),
     entries: reads.entries && bundle ? [readEntry(readJson(utf8(bundle)))] : [],
     timestamps: timestamp
       ? [
@@ -59,7 +59,7 @@ function readEntry(json: JsonValue): LogEntry {
   const logId = dig(payload, 'logID')
   const id = typeof logId === 'string' ? fromHex(logId) : undefined
   if (id?.length !== 32 || toHex(id) !== logId) throw malformed('log id is not 64 hex digits')
-  const body = readBody(dig(payload, 'body'))
+  const body = decodeEntryBody(dig(payload, 'body'))
   const content = readJson(body.body)
   const [kind, version] = [dig(content, 'kind'), dig(content, 'apiVersion')]
   if (typeof kind !== 'string' || typeof version !== 'string') {

@@ -5,20 +5,20 @@ import { encodeDer, TAG } from '../der.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { DerReader, dottedOid, malformed } from '../x509/reader.ts'
-import { isWithin, type Window } from './authority.ts'
+import { isWithin, type Validity } from './authority.ts'
 
 /** A certificate transparency log. */
-export interface CertificateLog extends Window {
+export interface CertificateLog extends Validity {
   id: Bytes
   key: VerifyingKey
 }
 
 /** The extension with the signed certificate timestamps (RFC 6962 section 3.3). */
-const TIMESTAMPS = '1.3.6.1.4.1.11129.2.4.2'
+const SCT_LIST = '1.3.6.1.4.1.11129.2.4.2'
 const EXTENSIONS = 0xa3
 
 /** A signed certificate timestamp of version 1. */
-interface CertificateTimestamp {
+interface Sct {
   logId: Bytes
   /** Eight bytes: milliseconds. */
   time: Bytes
@@ -30,7 +30,7 @@ interface CertificateTimestamp {
  * Why the certificate has valid SCTs from fewer than `wanted` distinct trusted CT logs, or
  * undefined. SCTs of unknown logs are ignored. Throws `SIGNATURE_MALFORMED`.
  */
-export async function certificateLogFault(
+export async function sctFault(
   certificate: Certificate,
   issuer: Certificate,
   logs: readonly CertificateLog[],
@@ -39,9 +39,9 @@ export async function certificateLogFault(
   if (wanted === 0) return undefined
   const seen = new Set<string>()
   let fault = ''
-  const list = certificate.values.get(TIMESTAMPS)
+  const list = certificate.values.get(SCT_LIST)
   const entry = list && precertificateEntry(certificate, issuer)
-  for (const each of list === undefined ? [] : readTimestamps(list)) {
+  for (const each of list === undefined ? [] : readScts(list)) {
     for (const log of logs.filter(({ id }) => equal(id, each.logId))) {
       if (entry === undefined || !isWithin(log, milliseconds(each.time))) {
         fault = ': a log key was not valid when it saw the certificate'
@@ -62,22 +62,22 @@ function precertificateEntry(certificate: Certificate, issuer: Certificate): Byt
   const fields = DerReader.only(certificate.tbs, 'certificate').rest()
   const parts = fields.map(({ tag, content, whole }) => {
     if (tag !== EXTENSIONS) return whole
-    const kept = DerReader.only(content, 'extensions').rest().filter(isNotTimestamps)
+    const kept = DerReader.only(content, 'extensions').rest().filter(isNotSctList)
     return encodeDer(EXTENSIONS, encodeDer(TAG.sequence, ...kept.map((each) => each.whole)))
   })
   const precertificate = encodeDer(TAG.sequence, ...parts)
   return concat(sha256(issuer.spki), uint24(precertificate.length), precertificate)
 }
 
-function isNotTimestamps({ content }: { content: Bytes }): boolean {
-  return dottedOid(new DerReader(content, 'extension').next(TAG.oid).content) !== TIMESTAMPS
+function isNotSctList({ content }: { content: Bytes }): boolean {
+  return dottedOid(new DerReader(content, 'extension').next(TAG.oid).content) !== SCT_LIST
 }
 
 /**
  * The bytes that an SCT signs: version, signature type, time, precertificate entry and extensions
  * (RFC 6962 section 3.2).
  */
-function signedBytes({ time, extensions }: CertificateTimestamp, entry: Bytes): Bytes {
+function signedBytes({ time, extensions }: Sct, entry: Bytes): Bytes {
   const size = Uint8Array.of(extensions.length >> 8, extensions.length & 0xff)
   return concat(Uint8Array.of(0, 0), time, Uint8Array.of(0, 1), entry, size, extensions)
 }
@@ -88,23 +88,23 @@ const uint24 = (value: number) => Uint8Array.of(value >> 16, (value >> 8) & 0xff
 const milliseconds = (time: Bytes) => time.reduce((value, byte) => value * 256 + byte, 0)
 
 /** The timestamps of version 1 in the list. Throws `SIGNATURE_MALFORMED` unless every length fits. */
-function readTimestamps(value: Bytes): readonly CertificateTimestamp[] {
+function readScts(value: Bytes): readonly Sct[] {
   const octets = new DerReader(value, 'certificate timestamps')
   const outer = new Vector(octets.next(TAG.octetString).content)
   octets.end()
   const list = new Vector(outer.sized())
   outer.end()
-  const found: CertificateTimestamp[] = []
+  const found: Sct[] = []
   for (let count = 0; !list.done; count++) {
     if (count === MAX_CERTIFICATE_TIMESTAMPS) throw malformed('too many certificate timestamps')
-    const timestamp = readTimestamp(new Vector(list.sized()))
+    const timestamp = readSct(new Vector(list.sized()))
     if (timestamp !== undefined) found.push(timestamp)
   }
   return found
 }
 
 /** Parses a version 1 SCT signed with SHA-256 and RSA or ECDSA; undefined for any other. */
-function readTimestamp(vector: Vector): CertificateTimestamp | undefined {
+function readSct(vector: Vector): Sct | undefined {
   const [version] = vector.take(1)
   if (version !== 0) return undefined
   const logId = vector.take(32)

@@ -10,11 +10,11 @@ import { chainOf } from './authority.ts'
 import type { Evidence } from './bundle.ts'
 import { identityOf } from './fulcio.ts'
 import { Refusal } from './refusal.ts'
-import { certificateLogFault } from './sct.ts'
+import { sctFault } from './sct.ts'
 import type { SigstoreSigner, Trust } from './types.ts'
 
 /** The key that a signature must verify under, and its certificate. */
-export interface Party {
+export interface SignerKey {
   key: VerifyingKey
   /** SubjectPublicKeyInfo. */
   spki: Bytes
@@ -29,7 +29,7 @@ export interface Party {
  * The configured key, else that of the pinned certificate, else that of the certificate in the
  * evidence. Throws `Refusal`.
  */
-export async function partyOf(signer: SigstoreSigner, evidence: Evidence): Promise<Party> {
+export async function signerKeyOf(signer: SigstoreSigner, evidence: Evidence): Promise<SignerKey> {
   if ('key' in signer) return { ...signer, verifiers: [signer.spki], certificate: undefined }
   const pinned = 'certificate' in signer ? signer.certificate.leaf : undefined
   const certificate = pinned ?? evidence.certificate
@@ -37,7 +37,7 @@ export async function partyOf(signer: SigstoreSigner, evidence: Evidence): Promi
     throw new Refusal('signature comes without a certificate, expected one of the signer')
   }
   const { der, spki } = certificate
-  const key = await keyOf(spki).catch(refuseUnfitKey)
+  const key = await keyOf(spki).catch(refuseUnsupportedKey)
   // The signer may have logged either the pinned certificate or its bare key.
   const verifiers = pinned === undefined ? [der] : [der, spki]
   const isKeyAlone = 'certificate' in signer && signer.certificate.anchors.length === 0
@@ -45,7 +45,7 @@ export async function partyOf(signer: SigstoreSigner, evidence: Evidence): Promi
 }
 
 /** An unsupported key in a published certificate is a rejection, not a configuration error. */
-function refuseUnfitKey(thrown: unknown): never {
+function refuseUnsupportedKey(thrown: unknown): never {
   if (!(thrown instanceof AdmissionError) || thrown.code !== 'KEY_INVALID') throw thrown
   throw new Refusal(`certificate: ${thrown.message}`)
 }
@@ -57,14 +57,17 @@ interface Judgement {
   times: readonly number[]
   trust: Trust
   /** Intermediates of the evidence. */
-  brought: readonly Certificate[]
+  untrusted: readonly Certificate[]
 }
 
 /**
  * Who signed, for people: the name and issuer of the certificate, once its profile, validity, chain, certificate logs and identity are
  * all right, or the fingerprint of the key where that is all that counts. Throws `Refusal`.
  */
-export async function judge({ key, certificate }: Party, judgement: Judgement): Promise<string> {
+export async function judge(
+  { key, certificate }: SignerKey,
+  judgement: Judgement,
+): Promise<string> {
   if (certificate === undefined) return `${key.name} key ${key.fingerprint}`
   const { signer, times, trust } = judgement
   const fault = profileFault(certificate, 'identity' in signer)
@@ -72,12 +75,12 @@ export async function judge({ key, certificate }: Party, judgement: Judgement): 
   if (!times.every((at) => areValidAt([certificate], at))) {
     throw new Refusal('certificate was not valid when the signature was made')
   }
-  const chain = await trustedChain(certificate, judgement).catch(refuseUnfitKey)
+  const chain = await trustedChain(certificate, judgement).catch(refuseUnsupportedKey)
   if (typeof chain === 'string') throw new Refusal(`certificate is not trusted: ${chain}`)
   const [, issuer = certificate] = chain
   const { certificateLogs, thresholds } = trust
   const wanted = thresholds.certificateLogs
-  const unseen = await certificateLogFault(certificate, issuer, certificateLogs, wanted)
+  const unseen = await sctFault(certificate, issuer, certificateLogs, wanted)
   if (unseen !== undefined) throw new Refusal(`certificate is not trusted: ${unseen}`)
   return nameOf(certificate, signer)
 }
@@ -97,15 +100,15 @@ function profileFault(certificate: Certificate, isIdentity: boolean): string | u
 
 async function trustedChain(
   certificate: Certificate,
-  { signer, times, trust, brought }: Judgement,
+  { signer, times, trust, untrusted }: Judgement,
 ): Promise<readonly Certificate[] | string> {
   if (!('certificate' in signer)) {
-    return chainOf(certificate, trust.issuers, { times, brought })
+    return chainOf(certificate, trust.issuers, { times, untrusted })
   }
   const { anchors, chain: known } = signer.certificate
-  const intermediates = [...signer.certificate.intermediates, ...brought]
-  const material = { anchors, intermediates, purpose: CODE_SIGNING }
-  const chain = known ?? (await buildChain(certificate, material))
+  const intermediates = [...signer.certificate.intermediates, ...untrusted]
+  const pool = { anchors, intermediates, purpose: CODE_SIGNING }
+  const chain = known ?? (await buildChain(certificate, pool))
   if (chain === undefined) return 'it does not chain to a certificate of the policy'
   return times.every((at) => areValidAt(chain, at))
     ? chain

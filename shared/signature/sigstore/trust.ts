@@ -13,8 +13,8 @@ import { buildChain, isSelfIssued, keyOf } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { ALWAYS, type Issuer, issuersOf } from './authority.ts'
-import { type StampAuthority, stampAuthority } from './stamp.ts'
 import { loadTrustedRoot } from './trusted-root.ts'
+import { createTimestampAuthority, type TimestampAuthority } from './tsa.ts'
 import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
 
 /**
@@ -29,7 +29,7 @@ export async function createTrust(
 ): Promise<Trust> {
   const { root: json, roots, rekorPubKey, ctLogPubKey, tsaCertChain } = trust
   const { ignoreTlog = false, ignoreSct = false } = trust
-  const root = json ? await loadTrustedRoot(utf8(json), thresholds) : NOBODY
+  const root = json ? await loadTrustedRoot(utf8(json), thresholds) : EMPTY_TRUST
   if (!json && !rekorPubKey && !ignoreTlog) {
     throw invalid('ctlog', 'a trusted root, a key of a transparency log, or to ignore it is needed')
   }
@@ -60,16 +60,16 @@ export async function createTrust(
       : ctLogPubKey
         ? [await logOf('ctlog.ctLogPubKey', ctLogPubKey)]
         : root.certificateLogs,
-    stampAuthorities: tsaCertChain ? [await stampsOf(tsaCertChain)] : root.stampAuthorities,
+    timestampAuthorities: tsaCertChain ? [await tsaOf(tsaCertChain)] : root.timestampAuthorities,
     thresholds: wanted,
   }
 }
 
-const NOBODY: Trust = {
+const EMPTY_TRUST: Trust = {
   logs: [],
   issuers: [],
   certificateLogs: [],
-  stampAuthorities: [],
+  timestampAuthorities: [],
   thresholds: { logs: 0, times: 0, certificateLogs: 0 },
 }
 
@@ -86,8 +86,8 @@ export async function createCertificateSigner({
   certificate?: string
   chain?: string
 }): Promise<CertificateSigner> {
-  const [leaf] = certificate ? readPem('certificate.cert', plain(certificate)) : []
-  const all = chain ? readPem('certificate.certChain', plain(chain)) : []
+  const [leaf] = certificate ? readPem('certificate.cert', decodedPem(certificate)) : []
+  const all = chain ? readPem('certificate.certChain', decodedPem(chain)) : []
   if (all.length > MAX_POLICY_CHAIN_CERTIFICATES) {
     const reason = `certificate chain too long (${all.length}), maximum allowed is ${MAX_POLICY_CHAIN_CERTIFICATES}`
     throw invalid('certificate.certChain', reason)
@@ -106,19 +106,19 @@ export async function createCertificateSigner({
 }
 
 /** The PEM text, decoded first if it is base64, which Kyverno accepts too. */
-function plain(text: string): string {
+function decodedPem(text: string): string {
   const bytes = text.includes('-----') ? undefined : fromBase64(text.replace(/\s/g, ''))
   return bytes === undefined ? text : new TextDecoder().decode(bytes)
 }
 
 async function pin(
   leaf: Certificate,
-  material: Pick<CertificateSigner, 'anchors' | 'intermediates'>,
+  pool: Pick<CertificateSigner, 'anchors' | 'intermediates'>,
 ): Promise<Pick<CertificateSigner, 'leaf' | 'chain'>> {
   try {
     await keyOf(leaf.spki)
-    if (material.anchors.length === 0) return { leaf }
-    const chain = await buildChain(leaf, { ...material, purpose: CODE_SIGNING })
+    if (pool.anchors.length === 0) return { leaf }
+    const chain = await buildChain(leaf, { ...pool, purpose: CODE_SIGNING })
     if (chain !== undefined) return { leaf, chain }
   } catch (cause) {
     throw asInvalid('certificate.cert', cause)
@@ -150,7 +150,7 @@ async function logOf(field: string, pem: string): Promise<TransparencyLog> {
 }
 
 /** The TSA of `ctlog.tsaCertChain`. The limits and messages are Kyverno's. */
-async function stampsOf(pem: string): Promise<StampAuthority> {
+async function tsaOf(pem: string): Promise<TimestampAuthority> {
   const field = 'ctlog.tsaCertChain'
   // Counted before anything is parsed.
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1
@@ -173,7 +173,7 @@ async function stampsOf(pem: string): Promise<StampAuthority> {
   }
   if (anchors.length === 0) throw invalid(field, 'no root certificate')
   const parts = { leaf, intermediates, anchors, ...ALWAYS }
-  const authority = await stampAuthority(parts).catch((cause) => {
+  const authority = await createTimestampAuthority(parts).catch((cause) => {
     throw asInvalid(field, cause)
   })
   if (authority === undefined) throw invalid(field, 'its certificates are no chain')

@@ -5,10 +5,10 @@ import type { Envelope } from '../dsse.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import type { Issuer, Window } from './authority.ts'
+import type { Issuer, Validity } from './authority.ts'
 import type { IdentityMatcher } from './identity.ts'
 import type { CertificateLog } from './sct.ts'
-import type { StampAuthority } from './stamp.ts'
+import type { TimestampAuthority } from './tsa.ts'
 
 /** The expected signer. */
 export type SigstoreSigner =
@@ -83,7 +83,7 @@ export type BundleVerdict =
   | { status: 'inconclusive'; error: AdmissionError }
 
 /** A trusted transparency log (Rekor). */
-export interface TransparencyLog extends Window {
+export interface TransparencyLog extends Validity {
   id: Bytes
   /** The four-byte key hint that starts its checkpoint signatures. */
   hint: Bytes
@@ -99,6 +99,6 @@ export interface Trust {
   logs: readonly TransparencyLog[]
   issuers: readonly Issuer[]
   certificateLogs: readonly CertificateLog[]
-  stampAuthorities: readonly StampAuthority[]
+  timestampAuthorities: readonly TimestampAuthority[]
   thresholds: Thresholds
 }

@@ -204,12 +204,12 @@ export function distributionUrls(value: Bytes): string[] {
   return points.flatMap(({ tag, content }) => {
     if (tag !== TAG.sequence) throw malformed('cRLDistributionPoints is broken')
     const point = new DerReader(content, 'cRLDistributionPoints').optional(0xa0)
-    return point ? placeUrls(point.content) : []
+    return point ? distributionPointUrls(point.content) : []
   })
 }
 
 /** The URLs of a DistributionPointName. */
-export function placeUrls(content: Bytes): string[] {
+export function distributionPointUrls(content: Bytes): string[] {
   const name = new DerReader(content, 'distributionPoint').optional(0xa0)
   return name ? urlsIn(new DerReader(name.content, 'distributionPoint')) : []
 }

@@ -22,7 +22,7 @@ import {
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { BUNDLE_V03, readBundle } from '#shared/signature/layouts/bundle.ts'
+import { BUNDLE_V03, readBundleContent } from '#shared/signature/layouts/bundle.ts'
 import { SIGN_PREDICATE } from '#shared/signature/statement.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import { attestorOf, derOf, detailsOf, keyPair, openStage, type Stage } from '../setup.ts'
@@ -547,7 +547,7 @@ describe('readBundle', () => {
   const manifest = () => Promise.resolve(utf8('{}'))
 
   async function outcomeOf(bytes: Uint8Array): Promise<unknown> {
-    return readBundle(new Uint8Array(bytes), digest, manifest).then(
+    return readBundleContent(new Uint8Array(bytes), digest, manifest).then(
       () => 'read',
       (error) => error,
     )

@@ -7,10 +7,10 @@ import { areValidAt, buildChain } from '../x509/chain.ts'
 import { TIME_STAMPING } from '../x509/leaf.ts'
 import { DerReader, malformed, smallInteger } from '../x509/reader.ts'
 import { checkSigner, openTimestamp, type TimestampToken } from '../x509/timestamp.ts'
-import { isWithin, type Window } from './authority.ts'
+import { isWithin, type Validity } from './authority.ts'
 
 /** A trusted RFC 3161 timestamp authority (TSA). */
-export interface StampAuthority extends Window {
+export interface TimestampAuthority extends Validity {
   /**
    * From the TSA's certificate to the anchor, verified except for time. Undefined when timestamps
    * must embed that certificate.
@@ -21,17 +21,17 @@ export interface StampAuthority extends Window {
 }
 
 /** A verified time and its TSA's public key, or why the timestamp is not trusted. */
-export type Stamp = { time: number; witness: string } | { refused: string }
+export type TimestampResult = { time: number; witness: string } | { refused: string }
 
 /**
  * A TSA from these certificates, or undefined when they do not chain. A given leaf is pinned: no
  * other certificate may sign timestamps. Throws `KEY_INVALID` for an unsupported key.
  */
-export async function stampAuthority({
+export async function createTimestampAuthority({
   leaf,
   ...parts
-}: Omit<StampAuthority, 'chain'> & { leaf: Certificate | undefined }): Promise<
-  StampAuthority | undefined
+}: Omit<TimestampAuthority, 'chain'> & { leaf: Certificate | undefined }): Promise<
+  TimestampAuthority | undefined
 > {
   if (leaf === undefined) return { ...parts, chain: undefined }
   const chain = await buildChain(leaf, { ...parts, purpose: TIME_STAMPING })
@@ -42,11 +42,11 @@ export async function stampAuthority({
  * Verifies an RFC 3161 response over these bytes against the trusted TSAs. The time ignores the
  * stated accuracy, as elsewhere in Sigstore. A bad response is returned as `refused`, not thrown.
  */
-export async function readStamp(
+export async function verifyTimestamp(
   response: Bytes,
   signed: Bytes,
-  authorities: readonly StampAuthority[],
-): Promise<Stamp> {
+  authorities: readonly TimestampAuthority[],
+): Promise<TimestampResult> {
   try {
     const timestamp = openTimestamp(tokenOf(response))
     let refused = 'timestamp by no trusted authority'
@@ -68,7 +68,7 @@ export async function readStamp(
 
 /** The certificate that signed the timestamp, or why this TSA did not issue the timestamp. */
 async function checkBy(
-  authority: StampAuthority,
+  authority: TimestampAuthority,
   timestamp: TimestampToken,
   signed: Bytes,
 ): Promise<Certificate | string> {
@@ -87,7 +87,7 @@ async function checkBy(
 
 function chainUp(
   signer: Certificate,
-  { intermediates, anchors }: StampAuthority,
+  { intermediates, anchors }: TimestampAuthority,
   { data }: TimestampToken,
 ): Promise<readonly Certificate[] | undefined> {
   const all = [...intermediates, ...data.certificates]

@@ -42,8 +42,8 @@ export function asUnknown(thrown: unknown): CertificateStatus {
 }
 
 /** True for `certificateHold`, a revocation that can be lifted. */
-export function isHeld(finding: CertificateStatus): boolean {
-  return finding.status === 'revoked' && finding.reason === 'certificateHold'
+export function isHeld(result: CertificateStatus): boolean {
+  return result.status === 'revoked' && result.reason === 'certificateHold'
 }
 
 /** The name of the reason in an ENUMERATED. Throws `SIGNATURE_MALFORMED` for one that does not exist. */

@@ -2,9 +2,9 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#functions/local/der.ts'
 import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
-import { readStamp } from '#shared/signature/sigstore/stamp.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { verifyTimestamp } from '#shared/signature/sigstore/tsa.ts'
 import { authorityOf } from '#test/fakes/fulcio.ts'
 import {
   DIGITAL_SIGNATURE,
@@ -62,9 +62,9 @@ async function stamp({
 }: Setup) {
   const root = new SigstoreWorld().trustedRoot()
   root.timestampAuthorities = [authorityOf(trusted, validFor)]
-  const { stampAuthorities } = await loadTrustedRoot(utf8(JSON.stringify(root)))
+  const { timestampAuthorities } = await loadTrustedRoot(utf8(JSON.stringify(root)))
   const made = mintToken({ message, chain: usual.chain, genTime: digits(AT), ...token })
-  return readStamp(response(made, status), SIGNATURE, stampAuthorities)
+  return verifyTimestamp(response(made, status), SIGNATURE, timestampAuthorities)
 }
 
 describe('a timestamp counts', () => {
@@ -279,7 +279,7 @@ describe('a timestamp does not count', () => {
 
   test('where nobody stamps', async () => {
     const token = mintToken({ message: SIGNATURE, chain: usual.chain, genTime: digits(AT) })
-    expect(await readStamp(response(token), SIGNATURE, [])).toEqual({
+    expect(await verifyTimestamp(response(token), SIGNATURE, [])).toEqual({
       refused: 'timestamp by no trusted authority',
     })
   })
@@ -291,7 +291,7 @@ describe('a timestamp does not count', () => {
   })
 
   test('whatever bytes it is made of', async () => {
-    const { stampAuthorities } = await createTrust({
+    const { timestampAuthorities } = await createTrust({
       tsaCertChain: pems(usual.chain),
       ignoreTlog: true,
     })
@@ -302,8 +302,8 @@ describe('a timestamp does not count', () => {
       fc.asyncProperty(fc.nat(whole.length - 1), fc.nat(255), async (at, value) => {
         const changed = whole.slice()
         changed[at] = value
-        const read = await readStamp(changed, SIGNATURE, stampAuthorities)
-        const cut = await readStamp(whole.subarray(0, at), SIGNATURE, stampAuthorities)
+        const read = await verifyTimestamp(changed, SIGNATURE, timestampAuthorities)
+        const cut = await verifyTimestamp(whole.subarray(0, at), SIGNATURE, timestampAuthorities)
         // A digest algorithm's NULL, the certificate that is pinned anyway, and unsigned parts may change without harm.
         return 'refused' in cut && ('refused' in read || read.time === AT)
       }),
