@@ -1,12 +1,17 @@
 import { UPSTREAM_BASE_NAME } from './names.ts'
 import type { WebhookCondition, WebhookOptions } from './types.ts'
 
-/** What a cluster needs before anything else runs in it (specs/image-validating-policy.md 7.9). */
+/**
+ * Excludes Nodes and CSRs, which a cluster needs before anything can run in it, as Kyverno does.
+ */
 const NO_BOOTSTRAP =
   '!(request.resource.group == "" && request.resource.resource == "nodes") && ' +
   '!(request.resource.group == "certificates.k8s.io" && request.resource.resource == "certificatesigningrequests")'
 
-/** The condition that leaves out what a cluster needs to start, for webhooks that fail closed; undefined where none is wanted. */
+/**
+ * The match condition that exempts bootstrap resources from fail-closed webhooks. Undefined without
+ * `excludeBootstrap`.
+ */
 export function bootstrapCondition({
   excludeBootstrap,
   baseName,

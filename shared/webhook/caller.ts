@@ -1,7 +1,7 @@
-/** How an API server shows who it is: with a client certificate, with a bearer token, or with both. */
+/** A way for an API server to authenticate to webhooks. It may use both. */
 export type CallerCredential = 'certificate' | 'bearer'
 
-/** The `user` of a kubeconfig: names of files in a folder on the machine of the API server, and no secret. */
+/** The `user` of a kubeconfig. It holds paths on the API server's host and no secrets. */
 export function userOf({
   folder,
   credentials,

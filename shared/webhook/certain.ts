@@ -1,6 +1,6 @@
 import type { Node } from '../cel/ast.ts'
 
-/** Members of `request` that every request has (kubernetes-admission.md 4): the others are left out where they are empty. */
+/** Fields of `request` that are always present. The API server omits others when they are empty. */
 const ALWAYS: ReadonlySet<string> = new Set([
   'request.operation',
   'request.userInfo.username',
@@ -12,7 +12,7 @@ const ALWAYS: ReadonlySet<string> = new Set([
   ),
 ])
 
-/** Functions that give a value for whatever has the right type. */
+/** Functions that cannot fail on well-typed arguments. */
 const TOTAL: ReadonlySet<string> = new Set([
   '_&&_',
   '_||_',
@@ -26,7 +26,10 @@ const TOTAL: ReadonlySet<string> = new Set([
   'contains',
 ])
 
-/** True when a checked expression has a value for every request: few have, as objects may lack any member. False where that is not plain. */
+/**
+ * True if a checked expression provably evaluates without error for every request. Few do, because
+ * objects may lack any field.
+ */
 export function neverFails(node: Node): boolean {
   switch (node.k) {
     case 'const':
@@ -44,7 +47,7 @@ export function neverFails(node: Node): boolean {
   }
 }
 
-/** `request.userInfo.username`, or undefined for anything but names and the fields of each. */
+/** The dotted path of a field selection, such as `request.userInfo.username`, or undefined. */
 function pathOf(node: Node): string | undefined {
   if (node.k === 'ident') return node.name
   if (node.k !== 'select' || node.test) return undefined

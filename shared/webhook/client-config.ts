@@ -13,11 +13,11 @@ import {
 const FORMAT = 'desired format: https://host[/path]'
 const URL_PARTS =
   /^(?<scheme>[A-Za-z][A-Za-z0-9+.-]*):\/\/(?<authority>[^/?#]*)(?<path>[^?#]*)(?<query>\?[^#]*)?(?<fragment>#.*)?$/
-/** A host as Go's parser takes one, with an optional port. */
+/** A host that Go's URL parser accepts, with an optional port. */
 const HOST =
   /^(?:\[[0-9A-Fa-f:.]+(?:%25[A-Za-z0-9._~-]+)?\]|[A-Za-z0-9._~!$&'()*+,;=-]*)(?::[0-9]*)?$/
 
-/** What the API server objects to in the URL of a webhook, everything at once (specs/kubernetes-admission.md 3.2). */
+/** All errors that the API server's validation reports for a webhook URL. */
 export function urlFaults(url: string): string[] {
   const parts = URL_PARTS.exec(url)?.groups
   const authority = parts?.authority ?? ''
@@ -45,7 +45,7 @@ function isUnreadable(url: string, host: string): boolean {
   return /[\u0000-\u001f\u007f]/.test(url) || /%(?![0-9A-Fa-f]{2})/.test(url) || !HOST.test(host)
 }
 
-/** What the API server objects to in the path of a Service; each segment is a DNS-1123 subdomain. */
+/** The API server's errors for a Service path. Each segment must be a DNS-1123 subdomain. */
 export function servicePathFaults(path: string): string[] {
   if (path === '' || path === '/') return []
   if (!path.startsWith('/')) return ["Invalid value: must start with a '/'"]
@@ -61,7 +61,7 @@ export function servicePathFaults(path: string): string[] {
   })
 }
 
-/** A text with faults of its own. The value is in no message: a URL holds the token of a cluster. */
+/** A string validated by `faultsOf`. Messages omit the value, as URLs hold the cluster's token. */
 function checked(faultsOf: (value: string) => string[]): Shape<string> {
   return (value, path, faults) => {
     const string = text(value, path, faults)
@@ -71,7 +71,7 @@ function checked(faultsOf: (value: string) => string[]): Shape<string> {
   }
 }
 
-/** The API server takes any bytes and fails at each call. */
+/** Stricter than the API server, which stores any `caBundle` and then fails on every call. */
 function bundleFaults(bundle: string): string[] {
   const bytes = fromBase64(bundle)
   const isPem = bytes !== undefined && fromUtf8(bytes).includes('-----BEGIN CERTIFICATE-----')
@@ -85,7 +85,7 @@ const service = object({
   port: optional(integer(1, 65_535)),
 })
 
-/** `clientConfig`: a URL or a Service. `isStatic`: of manifest-based admission, which knows no Services. */
+/** `clientConfig`: a URL or a Service. Manifest-based admission (`isStatic`) allows only URLs. */
 export function clientConfig(isStatic: boolean) {
   return object(
     {

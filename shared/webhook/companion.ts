@@ -44,7 +44,9 @@ export interface CompanionBinding {
   spec: { policyName: string; validationActions: ('Deny' | 'Warn' | 'Audit')[] }
 }
 
-/** Policies that the API server evaluates itself beside the webhooks, what they cannot do, and what is wrong with them. */
+/**
+ * The policies and bindings that accompany the webhooks, with notes on their limits, and faults.
+ */
 export interface Companion {
   objects: readonly (CompanionPolicy | CompanionBinding)[]
   notes: readonly WebhookNote[]
@@ -52,18 +54,23 @@ export interface Companion {
 }
 
 /**
- * ValidatingAdmissionPolicies that say what can be known about our two annotations inside an API server. It evaluates them after all
- * mutating webhooks, so that they see what the mutate phase wrote, and have no key to tell it from what a user wrote:
- * - where the mutate phase is called, it replaces or removes both annotations, and there is nothing to forbid;
- * - where it is called for some updates only, as match conditions say, both are still replaced before they count, and nothing here could tell
- *   who wrote them: pinning an image may turn an update that it was called for into one that the conditions leave out;
- * - where it is never called for updates, whatever an update changes in them was written by somebody else: it is denied, in the namespaces where
- *   the mutate phase is called when the object is created. They may be removed, and
- *   may be written by the controllers of the cluster, which copy the annotations of a Deployment to its ReplicaSets, and by rollbacks, which
- *   copy them back;
- * - where it may fail open, an object without outcomes is one that it did not look at, or that no policy is about: a warning and an audit
- *   annotation. Outcomes that a user wrote then look like ours here; the validate phase opens the seal and takes no other word.
- * A validating webhook that fails open is called after these policies: the API server's own `failed-open.` audit annotation tells of it.
+ * Generates ValidatingAdmissionPolicies that guard the seal and outcomes annotations inside the API
+ * server. They run after all mutating webhooks and have no key, so they cannot distinguish the
+ * mutate phase's annotations from a user's. What they can do depends on when mutate is called:
+ *
+ * - Always: it replaces or removes both annotations, so there is nothing to forbid.
+ * - For some updates, because of match conditions: both are still replaced before they are trusted.
+ *   A policy cannot determine who wrote them, since pinning an image may turn an update that
+ *   matched the conditions into one that does not.
+ * - On CREATE but never on UPDATE: an update that changes them is denied, in the namespaces that
+ *   the webhook selects. Removal is allowed. So are writes by the cluster's controllers, which copy
+ *   a Deployment's annotations to its ReplicaSets, and by rollbacks, which copy them back.
+ * - Failing open: an object without outcomes was either missed or matches no policy, and gets a
+ *   warning and an audit annotation. Forged outcomes pass here, but the validate phase trusts only
+ *   the seal.
+ *
+ * Validating webhooks run after these policies. When one fails open, the API server records that in
+ * its own `failed-open.` audit annotation.
  */
 export async function companionPolicies(
   mutating: WebhookConfiguration,
@@ -95,13 +102,13 @@ export async function companionPolicies(
   return { objects, notes, faults: await expressionFaults(objects, options) }
 }
 
-/** What is left alone when it is updated, in the namespaces of one selector. */
+/** UPDATE rules that no mutating webhook covers, for one namespace selector. */
 interface NotUpdated {
   namespaceSelector: LabelSelector
   rules: WebhookRule[]
 }
 
-/** What the mutate phase is called for when it is created and not when it is updated, in no webhook; by namespaces. */
+/** Resources that reach the mutate phase on CREATE but never on UPDATE, by namespace selector. */
 function notUpdated(webhooks: readonly Webhook[]): NotUpdated[] {
   const updated = webhooks.flatMap(({ rules }) => rules.filter(hasUpdate))
   const found = new Map<string, NotUpdated>()
@@ -128,7 +135,9 @@ function eachOnce(rules: readonly WebhookRule[]): WebhookRule[] {
   return [...byText].sort(([a], [b]) => compareTexts(a, b)).map(([, rule]) => rule)
 }
 
-/** Whoever makes an object can have an update of it pass by. */
+/**
+ * True if a user can make an update bypass the webhook through its conditions or object selector.
+ */
 function mayLeaveOutUpdates({ rules, matchConditions = [], objectSelector }: Webhook): boolean {
   const isPartial =
     matchConditions.some(({ name }) => name !== NOT_OWNED) || Object.keys(objectSelector).length > 0
@@ -139,7 +148,7 @@ function hasUpdate({ operations }: WebhookRule): boolean {
   return operations.includes('UPDATE') || operations.includes('*')
 }
 
-/** Resources without what is below them: subresources are answered without annotations. `pods/*` is Pods, too. */
+/** A rule's resources without subresources, which get no annotations. `pods/*` includes Pods. */
 function ownResources({ resources }: WebhookRule): string[] {
   const own = resources.flatMap((entry) => {
     const [resource = '', subresource] = entry.split('/')
@@ -148,7 +157,7 @@ function ownResources({ resources }: WebhookRule): string[] {
   return [...new Set(own)]
 }
 
-/** True when an update of the resource may reach the other rule; versions are converted to each other. */
+/** True if `other` may match the resource. Versions are ignored: the API server converts them. */
 function mayCover(other: WebhookRule, { apiGroups }: WebhookRule, resource: string): boolean {
   return (
     meetGroups(other.apiGroups, apiGroups) &&
@@ -162,7 +171,7 @@ const UNCHANGED =
   `${KEYS}.all(key, object.metadata.?annotations[?key].orValue('') in ` +
   `['', oldObject.metadata.?annotations[?key].orValue('')])`
 
-/** The garbage collector, the Deployment controller and kubelets write objects of others. */
+/** The garbage collector, the Deployment controller and kubelets update users' objects. */
 const NOT_BY_CONTROLLERS: WebhookCondition = {
   name: 'not-by-controllers',
   expression:
@@ -171,8 +180,8 @@ const NOT_BY_CONTROLLERS: WebhookCondition = {
 }
 
 /**
- * `kubectl rollout undo` gives a Deployment the annotations of the ReplicaSet it goes back to, together with its template. What other groups
- * call a Deployment may have none.
+ * `kubectl rollout undo` copies the old ReplicaSet's annotations to the Deployment along with its
+ * template. A Deployment kind in another API group may have no template.
  */
 const NO_ROLLBACK: WebhookCondition = {
   name: 'no-rollback',
@@ -203,7 +212,7 @@ async function writing(
   )
 }
 
-/** The namespaces of the cluster have no hash in their name; those of policies that are about fewer have. */
+/** The name includes a hash of the selector unless that is the cluster-wide one. */
 async function writingName(
   namespaceSelector: LabelSelector,
   options: WebhookOptions,
@@ -216,12 +225,15 @@ async function writingName(
 
 const SEAL = `object.metadata.?annotations[?'${SEAL_ANNOTATION}']`
 
-/** What the mutate phase leaves behind: an outcome, and a seal that looks like one or none at all. */
+/** CEL: the object has outcomes, and its seal is well-formed or absent. */
 const SEEN =
   `object.metadata.?annotations[?'${OUTCOMES_ANNOTATION}'].hasValue() && (!${SEAL}.hasValue() || ` +
   `${SEAL}.value().matches('^v1[.][a-z0-9-]{1,32}[.][A-Za-z0-9_-]+[.][A-Za-z0-9_-]{43}$'))`
 
-/** The mutate phase writes nothing on an object from before its time while no image changes, and nothing on what a controller owns. */
+/**
+ * CEL: objects that the mutate phase does not annotate. These are objects that predate it, as long
+ * as no image changes, and workloads owned by a controller.
+ */
 const LEFT_ALONE =
   `oldObject != null && !oldObject.metadata.?annotations[?'${OUTCOMES_ANNOTATION}'].hasValue() || ` +
   `request.kind.kind != 'Pod' && ${HAS_CONTROLLER}`
@@ -300,7 +312,7 @@ function nameOf(name: string, { isStatic }: WebhookOptions): string {
   return isStatic ? `${name}${STATIC_SUFFIX}` : name
 }
 
-/** A name that is one with the suffix as well. */
+/** Replaces the name with a hash if adding the static suffix would make it too long. */
 async function shortName(name: string): Promise<string> {
   const room = 253 - STATIC_SUFFIX.length
   if (name.length <= room) return name
@@ -308,7 +320,7 @@ async function shortName(name: string): Promise<string> {
   return `failed-open-${hash}.countersign.dev`
 }
 
-/** What the API server would find wrong with the expressions. */
+/** Compiles the generated expressions as the API server would, and returns the errors. */
 async function expressionFaults(
   objects: Companion['objects'],
   { minor }: WebhookOptions,

@@ -15,7 +15,10 @@ import type { PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
 import { mayConvert } from './versions.ts'
 
-/** What the API server compiles new match conditions in; the oldest supported version where the cluster's is not known. */
+/**
+ * The API server's CEL environment for new match conditions. `minor` defaults to the oldest
+ * supported version.
+ */
 export function webhookEnvironment(minor: number | undefined, regex: RegexEngine): Environment {
   return createEnvironment({
     profile: 'kubernetes',
@@ -36,10 +39,10 @@ export interface Offloaded {
 }
 
 /**
- * The match conditions of a policy as its webhook has them (specs/image-validating-policy.md 7.7 and 5.5). Each is a filter before the call
- * and no more: the function evaluates all of them again, so that one left out here only means more calls. One that cannot be compiled
- * keeps all of them with the function, as upstream; one that reads `namespaceObject`, which webhooks have not, keeps itself. `reserved`: names
- * of conditions that the webhook has besides.
+ * The match conditions to copy from a policy to its webhook. They are only a pre-filter: the
+ * function evaluates all of them again, so omitting one only causes more calls. As in Kyverno, none
+ * is copied if one fails to compile in the API server. One that reads `namespaceObject`, which
+ * webhooks lack, is omitted on its own. `reserved` names the webhook's other conditions.
  */
 export function offloadedConditions(
   source: PolicySource,
@@ -84,11 +87,14 @@ interface Choosing {
   reach: Reach
 }
 
-/** How what the webhook is called for differs from what its policy is about. */
+/** How the requests that a webhook receives differ from those that its policy matches. */
 interface Reach {
-  /** It may be sent another version of an object than the one that was written. */
+  /** The API server may convert the object to another version before sending it. */
   converts: boolean
-  /** What of a policy that fails closed lets requests in that the API server would refuse where a condition fails. */
+  /**
+   * The settings of a fail-closed policy that admit requests which the API server would reject if a
+   * condition raised an error.
+   */
   admitting: string | undefined
 }
 
@@ -109,7 +115,10 @@ function reachOf({ base, variants }: PolicySource): Reach {
   }
 }
 
-/** Conditions with all of their forms or not at all: first those about Pods, then those of each group of controllers. */
+/**
+ * Selects the conditions to offload, each with all of its autogen forms or not at all. The Pod
+ * forms come first, then those of each controller group.
+ */
 function inOrder(all: readonly WebhookCondition[][], choosing: Choosing): WebhookCondition[] {
   const { base, notes } = choosing
   const taken = new Set(choosing.reserved)
@@ -167,12 +176,15 @@ function whyItStays(
     : undefined
 }
 
-/** An error in its conditions refuses a request here as there: unless another of them is false, which counts before any error. */
+/**
+ * True if the policy denies on a condition error, as the API server does. In both, a false
+ * condition takes precedence over an error.
+ */
 function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boolean {
   return failurePolicy === 'Fail' && validationActions.includes('Deny')
 }
 
-/** What is wrong with a condition in the API server's environment; undefined when nothing is. */
+/** The first compile error of a condition in the API server's environment, if any. */
 function faultOf(
   form: CompiledPolicy,
   index: number,
@@ -184,7 +196,7 @@ function faultOf(
   return compiled.ok ? undefined : compiled.issues[0]?.message
 }
 
-/** On the syntax tree: a text that says the word is none. */
+/** Inspects the syntax tree, so that the word inside a string literal does not match. */
 function readsNamespaceObject(source: string, environment: Environment): boolean {
   const compiled = compile(source, environment)
   return !compiled.ok || mentions(compiled.checked, 'namespaceObject')
@@ -207,7 +219,9 @@ function mentions({ ast }: CheckedExpression, name: string): boolean {
 /** Nothing is parsed for a spec without expressions. */
 const NO_MACROS: MacroTable = new Map()
 
-/** A condition, once for each kind of objects the policy is about: which of them holds depends on the object that is sent. */
+/**
+ * The forms of a condition for Pods and each controller group, each guarded by the object's kind.
+ */
 function wrapped({ base, variants }: PolicySource, index: number): WebhookCondition[] {
   const condition = base.matchConditions[index]
   if (condition === undefined) return []
@@ -232,7 +246,7 @@ function wrapped({ base, variants }: PolicySource, index: number): WebhookCondit
       },
     ]
   })
-  // Upstream's order: by the name of the group.
+  // Sorted by controller group name, as in Kyverno.
   return [pods, ...controllers.sort((a, b) => (a.name < b.name ? -1 : 1))]
 }
 
@@ -244,7 +258,10 @@ function mayDelete({ matchConstraints }: CompiledPolicy): boolean {
   )
 }
 
-/** `!(it is one of these) || (condition)`. `object` is null in DELETE, so that policies about those look at the request: upstream's form would fail every one. */
+/**
+ * Builds `!(kind is one of targets) || (condition)`. Policies that match DELETE test
+ * `request.kind`: Kyverno's form reads `object`, which is null there, and would always fail.
+ */
 function implied(targets: readonly AutogenTarget[], source: string, hasDelete: boolean): string {
   const kinds = targets.map(({ group, version, kind }) =>
     hasDelete

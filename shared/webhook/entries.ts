@@ -11,17 +11,17 @@ import { type PolicySource, placeOf } from './sources.ts'
 import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
 
-/** One webhook of both phases, before it has a name and an address. */
+/** A webhook of either phase, before it has a name and an address. */
 export interface Entry {
   identity: EntryIdentity
-  /** Names of its policies, by which the path calls them. */
+  /** The policy names that go into its path. */
   policies: string[]
   sources: PolicySource[]
   rules: WebhookRule[]
   selectors: Selectors
   matchPolicy: 'Exact' | 'Equivalent'
   conditions: WebhookCondition[]
-  /** Of the policy itself. */
+  /** The policy's own timeout, if it sets one. */
   timeoutSeconds?: number
 }
 
@@ -32,11 +32,11 @@ export interface Prepared {
   isFineGrained: boolean
   conditions: WebhookCondition[]
   selectors: Selectors
-  /** Of the selectors: SHA-256 hex. */
+  /** SHA-256 hex of the selectors. */
   hash: string
 }
 
-/** The policies with their selectors and conditions; what is notable about them and what is wrong goes to both lists. */
+/** Resolves each policy's selectors and match conditions, appending to `notes` and `faults`. */
 export async function preparePolicies(
   sources: readonly PolicySource[],
   environment: Environment,
@@ -81,9 +81,10 @@ function isExact({ matchConstraints }: CompiledPolicy): boolean {
 }
 
 /**
- * The entries for these policies: one for each fine-grained policy, one for all others of the same kind, selectors and failure policy. A
- * path names the policies of its own entry only: upstream names those of both failure policies in both, and evaluates them twice. A policy
- * that others would keep the API server from converting objects for shares an entry with those alone that have the same rules.
+ * Groups policies into webhooks: one per fine-grained policy, and one for all others with the same
+ * kind, selectors and failure policy. A path names only its own entry's policies, whereas Kyverno
+ * lists those of both failure policies in both paths and evaluates them twice. A shadowed policy
+ * (see `isShadowed`) shares an entry only with policies that have the same rules.
  */
 export async function entriesFor(policies: readonly Prepared[]): Promise<Entry[]> {
   const entries = (['ivpol', 'nivpol'] as const).map(async (route) => {
@@ -97,7 +98,7 @@ export async function entriesFor(policies: readonly Prepared[]): Promise<Entry[]
   return (await Promise.all(entries)).flat()
 }
 
-/** One that it would share a webhook with hides requests from it. */
+/** True if the policy is shadowed by another that would share its webhook. */
 function isHidden(policy: Prepared, all: readonly Prepared[]): boolean {
   const { hash, failure, source } = policy
   const forms = formsOf(source)
@@ -137,7 +138,7 @@ function basicEntries(policies: readonly Prepared[]): Entry[] {
   })
 }
 
-/** They are told apart by their selectors and rules. */
+/** Groups shadowed policies by selectors and rules. */
 async function hiddenEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const byHash = new Map<string, Prepared[]>()
   for (const policy of policies) {
@@ -150,7 +151,7 @@ async function hiddenEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   )
 }
 
-/** One entry for each failure policy there is. */
+/** One entry per failure policy in use. */
 function sharedEntries(
   policies: readonly Prepared[],
   of: { selectors: string; isOnly: boolean },

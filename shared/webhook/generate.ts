@@ -28,9 +28,9 @@ import type {
 import { STATIC_SUFFIX, validateWebhookConfiguration } from './validate.ts'
 
 /**
- * The webhook configurations of a cluster for these policies (specs/image-validating-policy.md 7), the same to the byte for any order of
- * them. `faults` is what keeps the configurations from being right: policies of one name, selectors that exclude everything, and
- * whatever the API server would refuse.
+ * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
+ * is byte-identical for any order of `policies`. `faults` reports duplicate policy names,
+ * unsatisfiable selectors, and anything the API server would reject.
  */
 export async function generateWebhooks(
   policies: readonly CompiledPolicy[],
@@ -59,7 +59,7 @@ export async function generateWebhooks(
   return { mutating, validating, notes, faults }
 }
 
-/** The policies that the mutate phase is called for: those that have digests pinned (7.2). */
+/** The policies that need the mutate phase. As in Kyverno, those with `mutateDigest`. */
 export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicySource[] {
   return sources.filter(({ base }) => base.mutateDigest)
 }
@@ -116,7 +116,7 @@ function webhookOf(
     namespaceSelector: selectors.namespaceSelector ?? {},
     objectSelector: selectors.objectSelector ?? {},
     ...(conditions.length === 0 ? {} : { matchConditions: conditions }),
-    // The seal is made for objects as they are when this phase is done with them: whoever changes one later has it called again.
+    // The seal covers the object as this phase leaves it, so a later mutation must reinvoke it.
     ...(phase === 'mutate' ? { reinvocationPolicy: 'IfNeeded' as const } : {}),
     // A call stores nothing. With `Some` or `Unknown` the API server would refuse every dry run.
     sideEffects: 'NoneOnDryRun',
@@ -171,7 +171,7 @@ function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
   })
 }
 
-/** More places to call than an API server keeps connections for (specs/serverless.md 1). */
+/** Warns if there are more distinct client configs than the API server caches clients for. */
 function manyClients({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
   const called = new Set(webhooks.map(({ clientConfig }) => JSON.stringify(clientConfig)))
   if (called.size <= WEBHOOK_CLIENTS) return []

@@ -3,24 +3,24 @@ import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits.ts'
 import { type CallerCredential, userOf } from './caller.ts'
 import { urlFaults } from './client-config.ts'
 
-/** What an API server needs to know to ask about images. */
+/** What the review plugin (ImagePolicyWebhook) needs in order to send image reviews. */
 export interface ReviewPluginTarget {
   /** `<endpoint>/v1/<cluster>/<token>/image-review`. */
   url: string
-  /** Absolute folder on the machine of the API server where its files are. */
+  /** Absolute path of the folder that holds these files on the API server's host. */
   folder: string
   credentials: readonly CallerCredential[]
-  /** Base64 of PEM; system roots count when absent. */
+  /** Base64 of PEM. If absent, the system roots are trusted. */
   caBundle?: string
-  /** How long a yes and a no are kept, seconds; 0 keeps none. */
+  /** How long the plugin caches an approval and a denial. 0 disables caching. */
   allowTTLSeconds?: number
   denyTTLSeconds?: number
 }
 
-/** `imagePolicy` of the plugin's configuration (specs/kubernetes-admission.md 9.3). */
+/** The `imagePolicy` block of the ImagePolicyWebhook configuration. */
 export interface ReviewPluginConfig {
   kubeConfigFile: string
-  /** Seconds; -1 keeps nothing. */
+  /** Seconds; -1 disables caching. */
   allowTTL: number
   denyTTL: number
   /** Milliseconds. */
@@ -28,20 +28,20 @@ export interface ReviewPluginConfig {
   defaultAllow: boolean
 }
 
-/** The plugin, as an AdmissionConfiguration and `--enable-admission-plugins` call it. */
+/** The plugin's name in an AdmissionConfiguration and in `--enable-admission-plugins`. */
 export const REVIEW_PLUGIN = 'ImagePolicyWebhook'
 /** The kubeconfig of the plugin, beside the AdmissionConfiguration. */
 export const REVIEW_PLUGIN_KUBECONFIG = 'image-policy-kubeconfig.yaml'
 
-/** What the API server itself takes where nothing is said, seconds. */
+/** The API server's defaults. */
 export const DEFAULT_ALLOW_TTL_SECONDS = 300
 export const DEFAULT_DENY_TTL_SECONDS = 30
-/** Its own default, milliseconds: five tries take about four seconds together. */
+/** The API server's default. Five attempts take about four seconds in total. */
 const RETRY_BACKOFF_MS = 500
 const MAX_RETRY_BACKOFF_MS = 300_000
 const KEEPS_NOTHING = -1
 
-/** The `imagePolicy` of a cluster. Nothing is left to defaults, and nothing is admitted because nobody answered. */
+/** The `imagePolicy` block for a cluster. It sets every field explicitly and fails closed. */
 export function reviewPluginConfig({
   folder,
   allowTTLSeconds = DEFAULT_ALLOW_TTL_SECONDS,
@@ -49,7 +49,7 @@ export function reviewPluginConfig({
 }: ReviewPluginTarget): ReviewPluginConfig {
   return {
     kubeConfigFile: `${folder}/${REVIEW_PLUGIN_KUBECONFIG}`,
-    // 0 would be the default.
+    // The plugin reads 0 as "use the default".
     allowTTL: allowTTLSeconds || KEEPS_NOTHING,
     denyTTL: denyTTLSeconds || KEEPS_NOTHING,
     retryBackoff: RETRY_BACKOFF_MS,
@@ -57,7 +57,7 @@ export function reviewPluginConfig({
   }
 }
 
-/** The kubeconfig of the plugin: its `server` is called as it is, and holds the token of the cluster. */
+/** The plugin's kubeconfig. Its `server` URL is called verbatim and holds the cluster's token. */
 export function reviewPluginKubeconfig(options: ReviewPluginTarget): object {
   const { url, caBundle } = options
   const cluster = {
@@ -74,9 +74,7 @@ export function reviewPluginKubeconfig(options: ReviewPluginTarget): object {
   }
 }
 
-/**
- * What an API server would not start with (specs/kubernetes-admission.md 9.3), and what it would start with and not be safe: everything at once.
- */
+/** All settings that would stop the API server from starting, or that it accepts but are unsafe. */
 export function reviewPluginFaults(policy: ReviewPluginConfig, url: string): Fault[] {
   const { kubeConfigFile, allowTTL, denyTTL, retryBackoff, defaultAllow } = policy
   const faults: Fault[] = urlFaults(url).map((message) => ({ path: 'server', message }))
@@ -93,7 +91,7 @@ export function reviewPluginFaults(policy: ReviewPluginConfig, url: string): Fau
   return faults
 }
 
-/** The bounds themselves: the lower one is refused, and so are fractions, which the field cannot hold. */
+/** The lower bound is exclusive. Fractions are rejected because the field is an integer. */
 function ttlFault(seconds: number): string | undefined {
   if (seconds === 0 || seconds === KEEPS_NOTHING) return undefined
   const isKept = Number.isInteger(seconds) && seconds > 1 && seconds <= MAX_IMAGE_REVIEW_TTL_SECONDS

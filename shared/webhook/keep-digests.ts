@@ -15,9 +15,9 @@ const LOSES_DIGEST: WebhookCondition = {
 }
 
 /**
- * For a mutating webhook that pins workloads when they are created and may not be asked when they are updated: one that is asked about just those
- * updates that take a digest off again. Without it the same manifest, applied twice, restarts Pods and is refused for a Job. It fails open, since
- * it is not there to judge.
+ * An extra webhook for a mutating webhook that pins workloads on CREATE but may miss their updates.
+ * It matches only updates that remove a digest. Without it, applying the same manifest twice
+ * restarts Pods, and is rejected for a Job. It fails open, since it enforces nothing.
  */
 export async function keepingDigests(webhook: Webhook, baseName: string): Promise<Webhook[]> {
   const { name, rules } = webhook
@@ -45,7 +45,10 @@ export async function keepingDigests(webhook: Webhook, baseName: string): Promis
   ]
 }
 
-/** Conditions about the operation, the user or the old object may; comparing the specs never leaves out another image. A needless yes costs one call. */
+/**
+ * True if a condition reads the operation, the user or the old object. Comparing specs is exempt,
+ * as that never skips an image change. A false positive costs one call.
+ */
 function mayLeaveOutUpdates({ matchConditions = [] }: Webhook): boolean {
   return matchConditions.some(
     ({ expression }) =>
@@ -54,7 +57,7 @@ function mayLeaveOutUpdates({ matchConditions = [] }: Webhook): boolean {
   )
 }
 
-/** True for a webhook that only keeps digests: it has no policy evaluated and writes no outcome. */
+/** True for a webhook that only keeps digests: it evaluates no policy and writes no outcome. */
 export function keepsDigestsOnly({ matchConditions }: Webhook): boolean {
   return matchConditions?.[0]?.expression === LOSES_DIGEST.expression
 }

@@ -2,16 +2,16 @@ import { sha256, toHex, utf8 } from '../bytes.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookPhase } from './types.ts'
 
-/** What names end in when nothing else is said. */
+/** The default suffix of webhook and configuration names. */
 export const DEFAULT_BASE_NAME = 'countersign.dev'
-/** The base of Kyverno's names: configurations are then called as its own are. */
+/** The base name that selects Kyverno's naming scheme. */
 export const UPSTREAM_BASE_NAME = 'kyverno.svc'
 
-/** A DNS subdomain, characters. */
+/** The maximum length of a DNS subdomain. */
 const MAX_NAME_CHARS = 253
 const SHORT = 8
 
-/** What tells one entry from all others of a configuration. */
+/** Identifies an entry within a configuration. */
 export interface EntryIdentity {
   route: PolicySource['route']
   failure: 'fail' | 'ignore'
@@ -19,16 +19,16 @@ export interface EntryIdentity {
   of: { policy: PolicySource } | { selectors: string; isOnly: boolean }
 }
 
-/** How webhooks are named below a base name. */
+/** A naming scheme for webhooks and their configurations. */
 interface Style {
-  /** `tail` stands where two names would otherwise be the same or too long. */
+  /** `tail` is a hash, given when the plain name would collide or be too long. */
   name: (identity: EntryIdentity, phase: WebhookPhase, tail?: string) => string
   configuration: (phase: WebhookPhase) => string
 }
 
 /**
- * The names of the entries of one configuration, in their order, each of them once (specs/image-validating-policy.md 7.4 and 7.5). Names that
- * would be there twice, or that are too long for DNS, end in a hash of what they are about.
+ * Unique webhook names for the entries of one configuration, in the same order. Names that would
+ * collide or exceed the DNS limit use a hash of the entry's identity.
  */
 export async function entryNames(
   entries: readonly EntryIdentity[],
@@ -38,7 +38,7 @@ export async function entryNames(
   const { name } = styleOf(baseName)
   const names = entries.map((entry) => name(entry, phase))
   const hashed = new Set<number>()
-  // A policy may be called what the hash of another one gives, and then ends in its own.
+  // Repeat, because a hashed name can collide with another policy's plain name.
   for (;;) {
     const clashing = names.flatMap((text, index) =>
       !hashed.has(index) && (text.length > MAX_NAME_CHARS || isTwiceIn(names, text)) ? [index] : [],
@@ -70,7 +70,10 @@ function styleOf(baseName: string): Style {
   return baseName === UPSTREAM_BASE_NAME ? upstream(baseName) : ours(baseName)
 }
 
-/** `ivpol-fail-95cb9b4f.mutate.countersign.dev`, `signed-images.ivpol-fail.mutate.countersign.dev`: another policy or selector renames none of them. */
+/**
+ * The default scheme: `ivpol-fail-95cb9b4f.mutate.countersign.dev` or
+ * `signed-images.ivpol-fail.mutate.countersign.dev`. Adding a policy or selector renames nothing.
+ */
 function ours(baseName: string): Style {
   return {
     name: ({ route, failure, of }, phase, tail) => {
@@ -86,7 +89,10 @@ function ours(baseName: string): Style {
   }
 }
 
-/** Kyverno's, except that namespaced policies have a base of their own: sharing one gives two webhooks of one name (7.2). */
+/**
+ * Kyverno's scheme, except that namespaced policies always get their own prefix. Sharing one would
+ * give two webhooks the same name.
+ */
 function upstream(baseName: string): Style {
   return {
     name: ({ route, failure, of }, phase, tail) => {

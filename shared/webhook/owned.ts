@@ -6,7 +6,7 @@ import type { PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
 import { CONTROLLERS, isAbout, PODS, type Workload } from './workloads.ts'
 
-/** Name of the condition that leaves out what a controller owns. */
+/** The name of the match condition that skips workloads owned by a controller. */
 export const NOT_OWNED = 'countersign.dev/not-owned'
 
 /** CEL: an owner of the object is its controller. */
@@ -14,8 +14,9 @@ export const HAS_CONTROLLER =
   'object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))'
 
 /**
- * The condition that keeps the API server from asking about owned workloads of which these policies would say nothing, so that a rollout does not
- * wait for the functions. Mutate never patches one; validate passes it over for a policy that judges its Pods. Undefined where there are none.
+ * The match condition that skips owned workloads on which these policies have no effect, so that
+ * rollouts do not wait for the functions. Mutate never patches an owned workload, and validate
+ * skips it if the policy checks its Pods. Undefined if no workload qualifies.
  */
 export function ownedCondition(
   sources: readonly PolicySource[],
@@ -42,7 +43,10 @@ export function notOwned(workloads: readonly Workload[]): WebhookCondition | und
   }
 }
 
-/** True where the document alone shows that a policy about a workload is about its Pods too. In any other case the function finds that out. */
+/**
+ * True if the document alone proves that a policy matching a workload also matches its Pods.
+ * Otherwise the function determines that at request time.
+ */
 function judgesPods({ base, variants }: PolicySource): boolean {
   const { resourceRules, excludeResourceRules } = base.matchConstraints
   const unnamed = resourceRules.filter(({ resourceNames = [] }) => resourceNames.length === 0)
@@ -59,7 +63,7 @@ function judgesPods({ base, variants }: PolicySource): boolean {
 }
 
 const SHARED = ['request.namespace.', 'object.metadata.namespace.']
-/** Autogen has a condition read these from the template. */
+/** Autogen rewrites these paths to the Pod template. */
 const FROM_TEMPLATE = ['object.spec.', 'object.metadata.labels.', 'object.metadata.annotations.']
 
 /** True for a condition that reads only what a workload and its Pods have in common, or holds on every creation. */

@@ -3,9 +3,9 @@ import { type CompiledPolicy, compareTexts, type ResourceRule } from '../policy/
 import type { WebhookRule } from './types.ts'
 
 /**
- * The rules of policies and their variants as webhooks have them: each once, in the order of groups, versions, resources, operations and
- * scope, and so are the lists inside (specs/image-validating-policy.md 7.8). `resourceNames` and `excludeResourceRules` have no counterpart
- * in a webhook: the function looks at both.
+ * The webhook rules for these policies and variants. As in Kyverno, rules are deduplicated and
+ * sorted by groups, versions, resources, operations and scope; so are the lists within them.
+ * Webhooks have no `resourceNames` or `excludeResourceRules`, so the function applies those.
  */
 export function webhookRules(policies: readonly CompiledPolicy[]): WebhookRule[] {
   const rules = policies.flatMap(({ namespace, matchConstraints }) =>
@@ -29,7 +29,7 @@ function eachOnce(rules: readonly WebhookRule[]): WebhookRule[] {
   return [...byText.values()].sort(compareRules)
 }
 
-/** The rules as a mutating webhook has them: only a creation and an update have an object that is stored. */
+/** Restricts rules to CREATE and UPDATE, the only operations that store an object. */
 export function mutatingRules(rules: readonly WebhookRule[]): WebhookRule[] {
   return eachOnce(
     rules.flatMap((rule) => {
@@ -42,9 +42,9 @@ export function mutatingRules(rules: readonly WebhookRule[]): WebhookRule[] {
 }
 
 /**
- * What a rule of a namespaced policy comes to. No selector of namespaces keeps out what is in none: with `*` as scope, a policy of one
- * namespace that is about all resources would have nodes wait for its webhook. Namespaces are in none either, but are selected by their
- * own labels, so that the policy is asked about the one that it is in.
+ * Restricts a namespaced policy's rule to namespaced resources. A namespace selector does not
+ * filter cluster-scoped objects, so a wildcard rule would make Nodes wait for the webhook.
+ * Namespace objects stay in: they are selected by their own labels, so the policy sees its own.
  */
 function boundRules(rule: ResourceRule): ResourceRule[] {
   const { scope = '*' } = rule
@@ -84,7 +84,10 @@ function compareRules(a: WebhookRule, b: WebhookRule): number {
   )
 }
 
-/** Shorter lists first, then item by item, as upstream: `batch [cronjobs]` stands before `batch [jobs]`. */
+/**
+ * Shorter lists first, then item by item, as in Kyverno: `batch [cronjobs]` sorts before
+ * `batch [jobs]`.
+ */
 function compareLists(a: readonly string[], b: readonly string[]): number {
   if (a.length !== b.length) return a.length - b.length
   for (const [index, item] of a.entries()) {

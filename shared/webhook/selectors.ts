@@ -10,8 +10,8 @@ export interface Selectors {
 }
 
 /**
- * The selectors of a policy with those of the configuration merged in (specs/image-validating-policy.md 7.6). A namespaced policy is
- * pinned to its namespace: its own namespace selector stays with the function.
+ * Merges a policy's selectors with the configured ones. As in Kyverno, a namespaced policy's
+ * webhook selects only its namespace. The function applies that policy's own namespace selector.
  */
 export function resolveSelectors(
   { namespace, matchConstraints }: CompiledPolicy,
@@ -32,8 +32,8 @@ export function resolveSelectors(
 }
 
 /**
- * Both selectors in one, empty parts dropped. Where they want different values of one label, both are kept, so that nothing matches:
- * upstream drops one of them, and the policy is about more than it says.
+ * The conjunction of two selectors, without empty parts. Conflicting values for a label are both
+ * kept, so nothing matches. Kyverno drops one, which widens the policy.
  */
 export function mergeSelectors(
   a: LabelSelector | undefined,
@@ -85,7 +85,10 @@ export function selectsNothing({
   return objects === undefined ? undefined : `objectSelector: ${objects}`
 }
 
-/** What webhooks of the same selectors have in common: SHA-256 hex of both, members in the order of the Go structs (7.5). */
+/**
+ * The key that groups policies by selectors: SHA-256 hex of both as JSON, with fields in the order
+ * of the Go structs that Kyverno hashes.
+ */
 export async function selectorHash({
   namespaceSelector,
   objectSelector,

@@ -3,23 +3,24 @@ import { type CallerCredential, userOf } from './caller.ts'
 import { REVIEW_PLUGIN, type ReviewPluginConfig } from './image-review.ts'
 import type { WebhookTarget } from './types.ts'
 
-/** What an API server is started with. */
+/** Inputs for the API server's admission configuration files. */
 export interface ServerOptions {
   /** What its webhooks call. */
   target: WebhookTarget
-  /** Absolute folder on the machine of the API server where its files are. */
+  /** Absolute path of the folder that holds these files on the API server's host. */
   folder: string
-  /** What it shows to webhooks. */
+  /** How the API server authenticates to webhooks. */
   credentials: readonly CallerCredential[]
-  /** Folders of manifest-based admission below it, by plugin; none for configurations that are objects. */
+  /** Subfolders for manifest-based admission, by plugin. Absent when applying API objects. */
   manifests?: { mutating: string; validating: string; policies?: string }
-  /** Of ImagePolicyWebhook; the plugin is not there when absent. */
+  /** The review plugin's configuration. If absent, the plugin is not configured. */
   imagePolicy?: ReviewPluginConfig
 }
 
 /**
- * The kubeconfig of an API server for its webhooks; undefined without credentials. It names files on that machine and holds no secret.
- * Users are found by the host of the webhook, with its port unless that is 443 (specs/serverless.md 1).
+ * The kubeconfig that an API server uses to call webhooks, or undefined without credentials. It
+ * holds file paths and no secrets. The API server looks users up by the webhook's host, including
+ * the port unless that is 443.
  */
 export function serverKubeconfig(options: ServerOptions): object | undefined {
   const { target, credentials } = options
@@ -29,7 +30,7 @@ export function serverKubeconfig(options: ServerOptions): object | undefined {
   return { apiVersion: 'v1', kind: 'Config', users }
 }
 
-/** What the API server looks users up by: the host as the URL has it, letter by letter, or the name of a Service in the cluster. */
+/** The kubeconfig user names for a target: each URL's host verbatim, or the Service's DNS name. */
 function hostsOf(target: WebhookTarget): string[] {
   if (target.kind === 'service') {
     const { name, namespace, port = 443 } = target
@@ -43,7 +44,10 @@ function hostsOf(target: WebhookTarget): string[] {
   })
 }
 
-/** It looks for `host:port`, and for 443 then for the host alone; where it adds the port itself, brackets of an address are put in brackets. */
+/**
+ * The API server tries `host:port`, then the bare host for port 443. When it adds the default port
+ * itself, it brackets an IPv6 address a second time.
+ */
 function userName(host: string, port: string | undefined): string {
   if (host.startsWith('[')) return port === undefined ? `[${host}]:443` : `${host}:${port}`
   return port === undefined || port === '443' ? host : `${host}:${port}`
@@ -51,7 +55,10 @@ function userName(host: string, port: string | undefined): string {
 
 const AUTHORITY = /^https:\/\/(?<host>\[[^\]]*\]|[^/?#:]*)(?::(?<port>[0-9]+))?/i
 
-/** The AdmissionConfiguration that leads to kubeconfigs and to manifests; undefined when an API server needs none. */
+/**
+ * The AdmissionConfiguration that points to kubeconfigs and manifests; undefined when an API server
+ * needs none.
+ */
 export function admissionConfiguration(options: ServerOptions): object | undefined {
   const plugins = [...webhookPlugins(options), ...reviewPlugins(options)]
   if (plugins.length === 0) return undefined

@@ -1,17 +1,19 @@
 import { type CompiledPolicy, compareTexts, policyKey } from '../policy/types.ts'
 import type { WebhookNote } from './types.ts'
 
-/** A policy with what it means for Pod controllers: all of it is called by one name. */
+/** A policy with its autogen variants, which share its name in webhook paths. */
 export interface PolicySource {
   key: string
   /** The first segment of its path. */
   route: 'ivpol' | 'nivpol'
   base: CompiledPolicy
-  /** By group of controllers. */
+  /** Sorted by controller group. */
   variants: CompiledPolicy[]
 }
 
-/** The policies of a set in any order, by namespace and name; those that answer for each other are faults. */
+/**
+ * Groups policies with their variants, sorted by namespace and name. Duplicate names are faults.
+ */
 export function policySources(policies: readonly CompiledPolicy[]): {
   sources: PolicySource[]
   faults: WebhookNote[]
@@ -19,7 +21,7 @@ export function policySources(policies: readonly CompiledPolicy[]): {
   const faults: WebhookNote[] = []
   const byKey = new Map<string, CompiledPolicy[]>()
   for (const policy of policies) {
-    // A policy about files is about no request.
+    // JSON mode policies apply to files and need no webhook.
     if (policy.mode === 'JSON') continue
     const key = policyKey(policy)
     byKey.set(key, [...(byKey.get(key) ?? []), policy])

@@ -52,7 +52,7 @@ export interface WebhookConfiguration {
   webhooks: Webhook[]
 }
 
-/** One text for both phases, or one for each. */
+/** One string for both phases, or one for each. */
 export type ByPhase = string | Readonly<Record<WebhookPhase, string>>
 
 /** What API servers call: a base URL, or a Service in the cluster with the path that leads to the functions. */
@@ -63,31 +63,37 @@ export type WebhookTarget =
 /** How webhook configurations are made for one cluster. */
 export interface WebhookOptions {
   target: WebhookTarget
-  /** Names end in it; `kyverno.svc` gives the names of Kyverno, everything else our own. */
+  /** The suffix of generated names. `kyverno.svc` selects Kyverno's naming scheme. */
   baseName?: string
-  /** Base64 of PEM; system roots count when absent. */
+  /** Base64 of PEM. If absent, the system roots are trusted. */
   caBundle?: string
   /** Merged into the selectors of every policy. */
   namespaceSelector?: LabelSelector
   objectSelector?: LabelSelector
-  /** Every entry ignores failures, whatever policies say. */
+  /** Sets `failurePolicy: Ignore` on every webhook, regardless of its policies. */
   forceIgnore?: boolean
-  /** Entries that fail closed leave out what a cluster needs to start: nodes and certificate requests. */
+  /** Exempts Nodes and CSRs, which a cluster needs to start, from fail-closed webhooks. */
   excludeBootstrap?: boolean
-  /** Of entries of policies that name none. */
+  /** Defaults for policies that set no timeout. */
   timeouts?: { mutateSeconds?: number; validateSeconds?: number }
-  /** As the functions have it. With `deny`, the mutate phase is called for every policy: validate takes nothing that it has not sealed. */
+  /**
+   * Must match the functions' setting. With `deny`, every policy gets a mutating webhook, because
+   * validate accepts only sealed results.
+   */
   onMissing?: 'verify' | 'deny'
-  /** Minor version of the cluster's Kubernetes; what is not known to every supported one stays with the function when absent. */
+  /**
+   * The cluster's Kubernetes minor version. If absent, only conditions that compile in every
+   * supported version are offloaded.
+   */
   minor?: number
   /** Labels and annotations of both objects. */
   labels?: Readonly<Record<string, string>>
   annotations?: Readonly<Record<string, string>>
-  /** Names of both objects for `.static.k8s.io`, which manifest-based admission asks for. */
+  /** Appends `.static.k8s.io` to both objects' names, as manifest-based admission requires. */
   isStatic?: boolean
 }
 
-/** Something that an operator should know of, or has to mend. */
+/** A warning or fault for the operator. */
 export interface WebhookNote {
   /** `policy <key> (<file:line>)`, or the path in a configuration. */
   path: string

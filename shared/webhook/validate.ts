@@ -27,12 +27,12 @@ import {
 import { clientConfig } from './client-config.ts'
 import { webhookEnvironment } from './conditions.ts'
 
-/** How a configuration gets to the API server, and which one that is. */
+/** The target API server and how the configuration is delivered to it. */
 export interface ValidateOptions {
   regex: RegexEngine
   /** Minor version of Kubernetes; the oldest supported one when absent. */
   minor?: number
-  /** A file of manifest-based admission, and no object of the API. */
+  /** The configuration is a file for manifest-based admission rather than an API object. */
   isStatic?: boolean
 }
 
@@ -40,8 +40,8 @@ export interface ValidateOptions {
 export const STATIC_SUFFIX = '.static.k8s.io'
 
 /**
- * Every fault of a MutatingWebhookConfiguration or a ValidatingWebhookConfiguration, as the API server would find it when the object is
- * created (specs/kubernetes-admission.md 3.2); none when it would be stored. Paths begin with the kind.
+ * Validates a MutatingWebhookConfiguration or ValidatingWebhookConfiguration as the API server does
+ * on creation, and returns every fault. Paths begin with the kind.
  */
 export function validateWebhookConfiguration(value: unknown, options: ValidateOptions): Fault[] {
   const kind = isRecord(value) ? own(value, 'kind') : undefined
@@ -111,7 +111,7 @@ const labels: Shape<Record<string, string>> = (value, path, faults) => {
   return read
 }
 
-/** The API server reads keys of annotations in lower case. */
+/** The API server lower-cases annotation keys before validating them. */
 const annotations: Shape<Record<string, string>> = (value, path, faults) => {
   const read = mapOf(text)(value, path, faults)
   for (const key of Object.keys(read ?? {})) {
@@ -128,7 +128,7 @@ const seconds: Shape<number> = (value, path, faults) => {
   return faults.add(path, message)
 }
 
-/** `pods/*` twice is refused like `pods/*` before `pods/status`; names without a wildcard may be there as often as they like. */
+/** Rejects a repeated `pods/*`, like `pods/*` with `pods/status`. Plain names may repeat. */
 function repeatedWildcards(items: readonly string[], path: Path, faults: Faults): void {
   for (const [index, item] of items.entries()) {
     const isWild = item !== '*/*' && (item.startsWith('*/') || item.endsWith('/*'))

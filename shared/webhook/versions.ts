@@ -1,15 +1,15 @@
 import { covers, isKnownNamespaced } from '../policy/document/impossible.ts'
 import type { CompiledPolicy, ResourceRule } from '../policy/types.ts'
 
-/** Resources of these are the same objects in another group (kubernetes-admission.md 2.2). */
+/** API groups that serve the same stored objects, and so are equivalent for `matchPolicy`. */
 const COHABITING: ReadonlyMap<string, string> = new Map([
   ['', 'events.k8s.io'],
   ['events.k8s.io', ''],
 ])
 
 /**
- * True when the API server may send these policies an object in another version or group than it was written in: where rules name versions
- * of what there may be several of. Pods and what controls them are served in one.
+ * True if the API server may convert an object to another version or group for these policies,
+ * because a rule names specific ones. Pods and their controllers are served in only one version.
  */
 export function mayConvert(policies: readonly CompiledPolicy[]): boolean {
   return policies.some(
@@ -24,8 +24,9 @@ function wantsVersion(rule: ResourceRule): boolean {
 }
 
 /**
- * True when the first policy would miss requests in one webhook with the other: the API server converts an object to what a webhook asks for
- * only while none of its rules takes the object as it is. A policy about `v1` beside one about `v2` is sent `v2`, which it is not about.
+ * True if `policies` would miss requests when sharing a webhook with `others`. The API server
+ * converts an object only if none of the webhook's rules matches it exactly. So a `v1` policy that
+ * shares with a `v2` policy is sent `v2` objects, which it does not match.
  */
 export function isShadowed(
   policies: readonly CompiledPolicy[],
@@ -39,14 +40,14 @@ export function isShadowed(
   )
 }
 
-/** Without names, which webhooks do not know. */
+/** The policies' rules without `resourceNames`, which webhooks do not support. */
 function rulesOf(policies: readonly CompiledPolicy[]): ResourceRule[] {
   return policies.flatMap(({ matchConstraints }) =>
     matchConstraints.resourceRules.map(({ resourceNames: _, ...rule }) => rule),
   )
 }
 
-/** Every form that the other rule takes is one of this rule's. */
+/** True if `rule` includes every group and version of `other`. */
 function hasForms(rule: ResourceRule, other: ResourceRule): boolean {
   return hasAll(rule.apiGroups, other.apiGroups) && hasAll(rule.apiVersions, other.apiVersions)
 }
@@ -55,7 +56,7 @@ function hasAll(list: readonly string[], items: readonly string[]): boolean {
   return list.includes('*') || items.every((item) => list.includes(item))
 }
 
-/** Both may be about one object, written in different ways. */
+/** True if both rules may match the same object, possibly in different versions. */
 function mayMeet(rule: ResourceRule, other: ResourceRule): boolean {
   return (
     meet(rule.operations, other.operations) &&
@@ -64,7 +65,7 @@ function mayMeet(rule: ResourceRule, other: ResourceRule): boolean {
   )
 }
 
-/** True when both groups may have one resource. */
+/** True if the two lists of API groups may share a resource. */
 export function meetGroups(groups: readonly string[], others: readonly string[]): boolean {
   const cohabiting = others.flatMap((group) => COHABITING.get(group) ?? [])
   return meet(groups, others) || meet(groups, cohabiting)

@@ -8,7 +8,7 @@ export interface Workload {
 
 export const PODS: Workload = { group: '', resource: 'pods' }
 
-/** What has a template that a controller makes Pods of. */
+/** The built-in resources whose controllers create Pods from a template. */
 export const CONTROLLERS: readonly Workload[] = [
   { group: '', resource: 'replicationcontrollers' },
   ...['daemonsets', 'deployments', 'replicasets', 'statefulsets'].map((resource) => ({
@@ -18,7 +18,7 @@ export const CONTROLLERS: readonly Workload[] = [
   ...['cronjobs', 'jobs'].map((resource) => ({ group: 'batch', resource })),
 ]
 
-/** True when one of the rules is about the workload itself, in one of these operations. */
+/** True if a rule matches the workload itself for one of these operations. */
 export function isAbout(
   rules: readonly ResourceRule[],
   { group, resource }: Workload,

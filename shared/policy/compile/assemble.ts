@@ -6,7 +6,7 @@ import type { PolicyDocument } from '../document/schema.ts'
 import { formatPath, type Path } from '../document/shape.ts'
 import type { CompiledPolicy, PolicyAttestor } from '../types.ts'
 
-/** What goes into a compiled policy beside its document. */
+/** The results of compilation that `assemble` combines with the document. */
 export interface Parts {
   source: string
   hash: string
@@ -16,7 +16,7 @@ export interface Parts {
   specPath: Path
 }
 
-/** The compiled policy: the document with checked expressions in the places of their sources. */
+/** The compiled policy: the document with each expression's source replaced by its checked form. */
 export function assemble(
   { kind, apiVersion, name, namespace, spec }: PolicyDocument,
   parts: Parts,

@@ -5,7 +5,10 @@ import { expressionsOf } from '../document/expressions.ts'
 import type { PolicySpec } from '../document/schema.ts'
 import { addNote, type Faults, formatPath, type Path } from '../document/shape.ts'
 
-/** What is right about attestors but means less, or something else, than it may seem to. `compiled`: checked expressions by path. */
+/**
+ * Warns of attestor settings that are valid but weaker than they look, or that differ from Kyverno.
+ * `compiled` holds the checked expressions by path.
+ */
 export function addAttestorNotes(
   spec: PolicySpec,
   path: Path,
@@ -21,10 +24,10 @@ export function addAttestorNotes(
   addChosenNotes(spec, path, compiled, notes)
 }
 
-/** What comes with a request, so that whoever makes it can choose it. */
+/** CEL variables whose content the requester controls. */
 const CHOSEN = ['object', 'oldObject', 'request', 'images']
 
-/** Says which attestors are what the request makes them. */
+/** Warns of attestor expressions that depend on the request. */
 function addChosenNotes(
   spec: PolicySpec,
   path: Path,

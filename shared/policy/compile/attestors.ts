@@ -16,12 +16,12 @@ import { type Faults, formatPath, type Path } from '../document/shape.ts'
 import { type AttestorExpression, draftOf, type PolicyAttestor } from '../types.ts'
 import { type CosignDraft, checkedCosign, cosignDraft, FieldFault } from './cosign.ts'
 
-/** Part of every policy hash: raised when the same document may mean something else than before. */
+/** Part of every policy hash. Increment it when the meaning of an unchanged document changes. */
 const POLICY_HASH_VERSION = 1
 
-/** What is said elsewhere in a policy about its attestors. */
+/** Settings from outside `spec.attestors` that apply to all attestors of a policy. */
 export interface AttestorContext {
-  /** By its annotations. */
+  /** From the policy's annotations. */
   predicateTypes: readonly string[]
   revocation: RevocationMode
   /** Checked expressions by path. */
@@ -29,8 +29,8 @@ export interface AttestorContext {
 }
 
 /**
- * The attestors of a policy. Their keys are checked now, so that a bad one shows before the first image asks for it; what expressions
- * give is checked when a request gives it.
+ * Compiles the attestors of a policy. Literal keys are validated here, so that a bad one fails at
+ * load time; the results of expressions are validated at request time.
  */
 export async function attestorsOf(
   spec: PolicySpec,
@@ -54,7 +54,10 @@ export async function attestorsOf(
   return attestors
 }
 
-/** SHA-256 hex of everything a verdict depends on: another region may hold another key under the same alias. */
+/**
+ * SHA-256 hex of everything a verdict depends on. It includes resolved KMS references, because the
+ * same alias can name a different key in another region.
+ */
 export async function policyHash(
   spec: PolicySpec,
   attestors: readonly PolicyAttestor[],
@@ -103,7 +106,7 @@ async function attestorOf(
   await (draft.kind === 'notary' ? checkNotary(draft) : checkCosign(draft, gaps))
   const expressions = sources.flatMap(({ path: below, gives, at }): AttestorExpression[] => {
     const expression = compiled.get(formatPath([...path, ...below]))
-    // Without one there is a fault already.
+    // An expression that failed to compile has already been reported.
     return expression === undefined ? [] : [{ gives, at, expression }]
   })
   const { hash } = await withHash({
@@ -132,10 +135,10 @@ function checkNotary({ certs, tsaCerts }: NotaryDraft): void {
   if (tsaCerts !== undefined) demandCertificates(tsaCerts, 'tsaCerts')
 }
 
-/** Checks what is there, with stand-ins for what is not. */
+/** Validates the literal parts of a draft. `gaps` are the fields that expressions will supply. */
 async function checkCosign(draft: CosignDraft, gaps: readonly string[]): Promise<void> {
   const isRootAwaited = gaps.includes('trust.root')
-  // What stands beside the root was checked without it.
+  // `cosignDraft` has already validated the other trust settings, without the root.
   const trust = isRootAwaited ? { ...draft.trust, ignoreTlog: true, ignoreSct: true } : draft.trust
   switch (draft.kind) {
     case 'cosign-key':
@@ -162,7 +165,7 @@ function resolveKey(reference: string, { kmsRegion, kmsEndpoints, kmsVault }: Lo
   })
 }
 
-/** Where what is wrong with an attestor's material stands in it. */
+/** The path, within the attestor, of the field that an error is about. */
 function materialOf(fields: AttestorFields, error: AdmissionError): Path {
   if (error instanceof FieldFault) return error.path
   return 'notary' in fields ? ['notary'] : ['cosign', 'key', 'kms']

@@ -3,7 +3,7 @@ import type { AutogenConfig } from '../types.ts'
 import { type AutogenTarget, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
 
-/** `status.autogen` of a policy (image-validating-policy.md 1.6, 5.4): empty when nothing is generated. */
+/** A policy's `status.autogen` in Kyverno's format. Empty when nothing is generated. */
 export interface AutogenStatus {
   configs?: Partial<Record<AutogenConfig, { targets: readonly AutogenTarget[]; spec: object }>>
 }
@@ -37,7 +37,7 @@ function withDefaults(spec: unknown): unknown {
   return copy
 }
 
-/** Null counts as absent where there is a default. */
+/** Drops null fields, which the API server defaults like absent ones. */
 function filledIn(value: unknown): Record<string, unknown> {
   const entries = isRecord(value) ? Object.entries(value) : []
   return Object.fromEntries(entries.filter(([, field]) => field !== null))

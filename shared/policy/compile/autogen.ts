@@ -6,17 +6,17 @@ import { expressionsOf } from '../document/expressions.ts'
 import { isRecord, own, type Path } from '../document/shape.ts'
 import type { AutogenConfig } from '../types.ts'
 
-/** A kind of Pod controller, also by the name of its resource. */
+/** A Pod controller kind with its resource name. */
 export interface AutogenTarget extends GroupVersionKind {
   resource: string
 }
 
-/** What a policy about Pods means for the controllers of Pods. */
+/** A Pod policy rewritten for one group of Pod controllers. */
 export interface AutogenVariant {
   config: AutogenConfig
-  /** By group, version, resource. */
+  /** Sorted by group, version and resource. */
   targets: readonly AutogenTarget[]
-  /** The spec of the policy, about these targets. */
+  /** The rewritten spec. */
   spec: Record<string, unknown>
 }
 
@@ -31,7 +31,7 @@ const CONTROLLERS: Readonly<Record<AutogenConfig, readonly AutogenTarget[]>> = {
   cronjobs: [{ group: 'batch', version: 'v1', kind: 'CronJob', resource: 'cronjobs' }],
 }
 
-/** Where the Pod is in a controller. */
+/** The path of the Pod template in a controller. */
 const TEMPLATES: Readonly<Record<AutogenConfig, readonly string[]>> = {
   defaults: ['spec', 'template'],
   cronjobs: ['spec', 'jobTemplate', 'spec', 'template'],
@@ -43,10 +43,12 @@ export const POD_CONTROLLERS: readonly string[] = Object.values(CONTROLLERS)
   .map(({ resource }) => resource)
 
 /**
- * What the policy means for Pod controllers (specs/image-validating-policy.md 5.3 and 5.4), `defaults` first; nothing when it is not about Pods
- * alone or `autogen` says so. `spec` is the document's, with or without faults. Expressions are rewritten where their syntax tree says
- * `object.spec` or `object.metadata` (of `oldObject` and of `request` as well): texts, comments, other variables, `metadata.namespace`, and
- * what is written for a controller already stay as they are.
+ * The policy's variants for Pod controllers, following Kyverno's autogen, with `defaults` first.
+ * Empty if the policy matches more than Pods or disables `autogen`. `spec` is unvalidated.
+ *
+ * `object.spec` and `object.metadata` (also under `oldObject` and `request`) are rewritten using
+ * the syntax tree. String literals, comments, other variables, `metadata.namespace` and paths that
+ * already address a controller are left unchanged.
  */
 export function autogenVariants(spec: unknown, macros: MacroTable): readonly AutogenVariant[] {
   const operations = podOperations(spec)
@@ -85,7 +87,7 @@ function isOnly(list: unknown, value: string): boolean {
   return Array.isArray(list) && list.length === 1 && list[0] === value
 }
 
-/** No list means all of them, an empty one none; names that are no controllers mean nothing. */
+/** An absent list selects all controllers and an empty one none. Unknown names are ignored. */
 function wantedControllers(spec: Record<string, unknown>): (resource: string) => boolean {
   const autogen = own(spec, 'autogen')
   const pods = isRecord(autogen) ? own(autogen, 'podControllers') : undefined
@@ -111,7 +113,7 @@ function specFor(
   return copy
 }
 
-/** Puts a text in the place of the one that is there. */
+/** Replaces the string at a path. */
 function setAt(value: unknown, [step, ...rest]: Path, text: string): void {
   const parent = isRecord(value) || Array.isArray(value) ? Object.entries(value) : []
   const [, child] = parent.find(([key]) => key === String(step)) ?? []
@@ -130,14 +132,17 @@ function rulesFor(targets: readonly AutogenTarget[], operations: unknown): unkno
   }))
 }
 
-/** The expression about the Pod inside a controller. One that cannot be parsed is left as it is: it has a fault already. */
+/**
+ * Rewrites an expression to read a controller's Pod template. An unparsable expression is returned
+ * unchanged, as its fault has already been reported.
+ */
 export function rewriteForPods(source: string, config: AutogenConfig, macros: MacroTable): string {
   const template = TEMPLATES[config]
   let text = source
   for (const root of ROOTS) {
     for (const part of ['spec', 'metadata'] as const) {
       const parsed = parse(text, macros)
-      // What only rewriting has made too deep is told by whoever compiles it.
+      // If rewriting made the expression too deep, compiling the variant reports it.
       if (!parsed.ok) return text
       const [first, ...rest] = root
       text = rewritePrefix(
@@ -159,7 +164,10 @@ const ROOTS: readonly [string, ...string[]][] = [
   ['request', 'oldObject'],
 ]
 
-/** No Pod has these: whoever writes them means the controller. Upstream also leaves `spec.namespace`, which nothing has. */
+/**
+ * Fields of `spec` that no Pod has, so the author means the controller. Kyverno also skips
+ * `spec.namespace`, although no kind has it.
+ */
 const CONTROLLER_FIELDS: ReadonlySet<string | undefined> = new Set([
   'template',
   'jobTemplate',

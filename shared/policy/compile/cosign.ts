@@ -19,15 +19,15 @@ import type { Path } from '../document/shape.ts'
 /** The rest of a tag, `sha256-<64 hex>.sig`, takes 75 of its 128 characters. */
 const TAG_PREFIX = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,52}$/
 
-/** Where trust comes from that is not in the policy: as in `LoadOptions`. */
+/** Look-ups for trust material from outside the policy. See `LoadOptions`. */
 export interface TrustSources {
   trustedRoot?: (mirror: string | undefined) => string | undefined
   tufRootHash?: (mirror: string | undefined) => string | undefined
 }
 
-/** What is wrong with a field of an attestor. */
+/** An error attributed to one field of an attestor. */
 export class FieldFault extends AdmissionError {
-  /** Below the attestor's entry. */
+  /** Relative to the attestor's entry. */
   readonly path: Path
 
   constructor(path: Path, error: AdmissionError) {
@@ -36,12 +36,13 @@ export class FieldFault extends AdmissionError {
   }
 }
 
-/** An attestor of cosign before it is checked. */
+/** A cosign attestor before validation. */
 export type CosignDraft = Exclude<AttestorDraft, { kind: 'notary' }>
 
 /**
- * The attestor that `cosign` of a policy describes, with its trust resolved: nothing is looked up when an image is verified
- * (image-validating-policy.md 4.1, 4.3). `predicateTypes` are those of attestations that count as signatures. Throws FieldFault.
+ * Builds the attestor for a policy's `cosign` block. Trust material is resolved here, so none is
+ * fetched during verification. Attestations of `predicateTypes` are accepted as signatures. Throws
+ * FieldFault.
  */
 export async function cosignAttestor(
   fields: CosignFields,
@@ -51,7 +52,7 @@ export async function cosignAttestor(
   return checkedCosign(await cosignDraft(fields, predicateTypes, sources))
 }
 
-/** The attestor of a draft without gaps. Throws FieldFault. */
+/** Validates a complete draft and returns its attestor. Throws FieldFault. */
 export async function checkedCosign(draft: CosignDraft): Promise<CosignAttestor> {
   switch (draft.kind) {
     case 'cosign-key': {
@@ -67,8 +68,9 @@ export async function checkedCosign(draft: CosignDraft): Promise<CosignAttestor>
 }
 
 /**
- * As `cosignAttestor`, with gaps where expressions give texts: an empty key, nothing for whatever else. Of the rest all is checked that
- * belongs to its source and its trust. Throws FieldFault.
+ * Like `cosignAttestor`, but leaves gaps for the values that expressions supply: the key is empty
+ * and other fields are absent. Validates the signature source and trust settings. Throws
+ * FieldFault.
  */
 export async function cosignDraft(
   { name, cosign }: CosignFields,
@@ -138,7 +140,7 @@ function sourceOf({ source = {} }: CosignSpec): SignatureSource | undefined {
     parseReference(repository)
     if (/@|:[^/]*$/.test(repository)) throw invalid('a repository has neither tag nor digest')
   }
-  // What is no tag with it would look like a tag without signatures.
+  // A prefix that yields an invalid tag would make every image look unsigned.
   if (tagPrefix !== undefined && !TAG_PREFIX.test(tagPrefix)) {
     const reason = `${JSON.stringify(tagPrefix)} cannot begin a tag of a digest`
     throw new FieldFault(['cosign', 'source', 'tagPrefix'], invalid(reason))
@@ -151,7 +153,9 @@ function sourceOf({ source = {} }: CosignSpec): SignatureSource | undefined {
   return Object.keys(found).length === 0 ? undefined : found
 }
 
-/** Who has to have witnessed a signature, or undefined when its signer is enough. */
+/**
+ * The authorities and logs that must vouch for a signature. Undefined if the key alone suffices.
+ */
 async function trustOf(
   cosign: CosignSpec,
   sources: TrustSources,
@@ -171,17 +175,17 @@ async function trustOf(
     ...(insecureIgnoreSCT === true ? { ignoreSct: true } : {}),
   }
   const isAwaited = cosign.trustedRoot?.expression !== undefined
-  // Also a root that nothing will be verified with has to be right.
+  // Validate the root even if no verification will use it.
   await at(['ctlog'], () =>
     isAwaited ? createTrust({ ...trust, root: EMPTY_ROOT }, { times: 1 }) : createTrust(trust),
   )
   const isPlainKey = keyless === undefined && !isGiven(cosign.certificate?.certChain)
-  // A key proves itself, unless somebody is to say when.
+  // A plain key needs no trust material unless a log or timestamp authority must attest the time.
   const isEnough = isPlainKey && insecureIgnoreTlog === true && tsaCertChain === undefined
   return isEnough && !isAwaited ? undefined : trust
 }
 
-/** JSON of the trusted root, or undefined where the policy brings everything that is needed of one. */
+/** The trusted root as JSON. Undefined if the policy supplies all trust material itself. */
 async function rootOf(cosign: CosignSpec, sources: TrustSources): Promise<string | undefined> {
   const { tuf, trustedRoot } = cosign
   if (isGiven(trustedRoot)) return trustedRoot.value
@@ -201,7 +205,7 @@ async function rootOf(cosign: CosignSpec, sources: TrustSources): Promise<string
   throw new FieldFault(['cosign', ...path], new AdmissionError('CONFIG_INVALID', message))
 }
 
-/** What is needed of a trusted root. */
+/** The trust material that the attestor needs from a trusted root. */
 function missingOf({ key, keyless, certificate, ctlog = {} }: CosignSpec): string[] {
   const { rekorPubKey, ctLogPubKey, insecureIgnoreTlog, insecureIgnoreSCT } = ctlog
   const isChain = key === undefined && (keyless !== undefined || isGiven(certificate?.certChain))
@@ -213,7 +217,10 @@ function missingOf({ key, keyless, certificate, ctlog = {} }: CosignSpec): strin
   return Object.entries(needs).flatMap(([what, isMissing]) => (isMissing ? [what] : []))
 }
 
-/** A policy may name the root that its mirror's metadata descends from; whether it does was found out when it was refreshed. */
+/**
+ * Checks that `tuf.root.data` is the TUF root configured for the mirror. The mirror's metadata was
+ * verified against that root when it was refreshed.
+ */
 async function checkTufRoot(tuf: CosignSpec['tuf'], sources: TrustSources): Promise<void> {
   const data = tuf?.root?.data
   if (data === undefined) return
@@ -228,7 +235,9 @@ async function checkTufRoot(tuf: CosignSpec['tuf'], sources: TrustSources): Prom
   )
 }
 
-/** Stands for a trusted root that is not known yet, so that what is given beside it can be checked. */
+/**
+ * Placeholder for a root that an expression will supply, so the other settings can be validated.
+ */
 const EMPTY_ROOT = '{"mediaType":"application/vnd.dev.sigstore.trustedroot+json;version=0.1"}'
 
 /** PEM, or base64 of it. */
@@ -250,7 +259,10 @@ function decoded(bytes: Uint8Array): string {
   }
 }
 
-/** What `run` gives; its fault becomes one of the field, or of the field that the message begins with. */
+/**
+ * Runs `run` and turns its AdmissionError into a FieldFault at `path`, or at the field that the
+ * message starts with.
+ */
 async function at<T>(path: Path, run: () => T | Promise<T>): Promise<T> {
   try {
     return await run()
@@ -260,7 +272,7 @@ async function at<T>(path: Path, run: () => T | Promise<T>): Promise<T> {
   }
 }
 
-/** Material is checked as a whole, and what is wrong is said by its field. */
+/** Trust material is validated as a whole, so the faulty field is recovered from the message. */
 function namedField(message: string): Path | undefined {
   if (message.startsWith('trusted root: ')) return ['trustedRoot', 'value']
   const [, name] = /^((?:ctlog|keyless|certificate)\.[A-Za-z]+): /.exec(message) ?? []

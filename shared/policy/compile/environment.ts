@@ -16,15 +16,15 @@ import { KYVERNO } from '../../cel/library/kyverno-context.ts'
 import type { TypeName } from '../../cel/types.ts'
 
 /**
- * What the expressions of an image policy may use (image-validating-policy.md 2). Only the checker needs this; the functions
- * themselves are in `image-library.ts`, so that a deployed policy runs without it.
+ * CEL declarations for image policies, matching Kyverno's environments. Only the checker needs
+ * them. The implementations are in `image-library.ts`, so deployed policies run without this file.
  */
 
 const IMAGE = 'kyverno.Image'
 const VARIABLES = 'kyverno.variables'
 const EXCEPTIONS = 'kyverno.Exceptions'
 
-/** Parsing of references: everywhere, it needs nothing from outside. */
+/** Image reference parsing. It does no I/O, so every environment has it. */
 const PARSE_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('parseImageReference', overload('parse_image_reference_string', ['string'], IMAGE)),
   fn('image', overload('image_string', ['string'], IMAGE)),
@@ -37,7 +37,7 @@ const PARSE_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('digest', member('image_digest', [IMAGE], 'string')),
 ]
 
-/** Functions that ask the host: only where an evaluation can be repeated once the answer is there. */
+/** Host calls. Available only where the engine can re-evaluate once the result has arrived. */
 const HOST_FUNCTIONS: readonly FunctionDeclaration[] = [
   hostFn(
     'verifyImageSignatures',
@@ -65,14 +65,14 @@ const REQUEST_VARIABLES: Readonly<Record<string, TypeName>> = {
   json: KYVERNO.json,
 }
 
-/** Libraries whose functions ask the host. */
+/** Libraries whose functions are host calls. */
 const CONTEXT_VARIABLES: Readonly<Record<string, TypeName>> = {
   resource: KYVERNO.resource,
   http: KYVERNO.http,
   yaml: KYVERNO.yaml,
 }
 
-/** What a policy may ask that is about no image, but for what is in a cluster. */
+/** Host calls unrelated to images, except `resource`, whose overloads depend on the policy kind. */
 const CONTEXT_FUNCTIONS: readonly FunctionDeclaration[] = [
   ...KYVERNO_PORTS.http,
   ...KYVERNO_PORTS.yaml,
@@ -95,7 +95,7 @@ const IMAGE_TYPES = {
 
 const FILE_VARIABLES: Readonly<Record<string, TypeName>> = { object: 'dyn', json: KYVERNO.json }
 
-/** Functions that need nothing from outside. */
+/** Functions that make no host calls. */
 export const PURE_FUNCTIONS: readonly FunctionDeclaration[] = [
   ...PARSE_FUNCTIONS,
   ...KYVERNO_FUNCTIONS,
@@ -111,7 +111,7 @@ export const requestEnvironment = once(() =>
   }),
 )
 
-/** For `matchImageReferences`: one reference, and how to take it apart. */
+/** For `matchImageReferences`: `ref` and the reference parsing functions. */
 export const referenceEnvironment = once(() =>
   createEnvironment({
     profile: 'kyverno',
@@ -133,7 +133,7 @@ function environmentWith(resources: readonly FunctionDeclaration[]): Environment
   })
 }
 
-/** For match conditions and extractors of policies about files: there is no request. */
+/** For match conditions and image extractors in JSON mode, which has no request. */
 export const fileEnvironment = once(() =>
   createEnvironment({
     profile: 'kyverno',
@@ -143,7 +143,7 @@ export const fileEnvironment = once(() =>
   }),
 )
 
-/** For everything else in policies about files; variables they have none (image-validating-policy.md 2.3). */
+/** For all other expressions in JSON mode. As in Kyverno, `variables` is not declared. */
 export const filePolicyEnvironment = once(() =>
   createEnvironment({
     profile: 'kyverno',
@@ -165,7 +165,7 @@ export function policyEnvironment(
   return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
 }
 
-/** Environments are immutable and the same for every policy, so that one of each kind is enough. */
+/** Memoizes an environment. They are immutable, so all policies share them. */
 function once(make: () => Environment): () => Environment {
   let made: Environment | undefined
   return () => {
@@ -177,7 +177,10 @@ function once(make: () => Environment): () => Environment {
 const EARLY =
   'is not available here: nothing outside is asked before it is known which images the policy is about; use it in variables or validations'
 
-/** Names that Kyverno has and the engine does not, or not everywhere, and why: a reference to one is not a spelling mistake. */
+/**
+ * Kyverno names that are unsupported, or unavailable in some environments, with the reason to
+ * report instead of "undeclared reference".
+ */
 export const UNSUPPORTED_NAMES: ReadonlyMap<string, string> = new Map([
   ['namespaceObject', 'is not available here'],
   ['authorizer', 'is not available in image policies'],
@@ -189,7 +192,9 @@ export const UNSUPPORTED_NAMES: ReadonlyMap<string, string> = new Map([
   ...['resource', 'http', 'random', 'yaml', 'gzip'].map((name): [string, string] => [name, EARLY]),
 ])
 
-/** Overloads that are declared so that whoever calls them learns why they are refused, by how their ids start. */
+/**
+ * Overloads declared only so that a call is rejected with a reason, keyed by overload id prefix.
+ */
 export const REFUSED_CALLS: ReadonlyMap<string, string> = new Map([
   ['resource_post_', 'resource.post is not supported: the connection to the cluster only reads'],
   ['http_put_', 'http.put is not supported: policies of Kyverno have get and post'],

@@ -5,14 +5,14 @@ import { addNote } from '../document/shape.ts'
 import type { CompiledPolicy, ExceptionOptions, PolicyKind } from '../types.ts'
 import type { LoadedException, PolicyRef } from './exceptions.ts'
 
-/** A policy that some document defines, whatever is wrong with it. */
+/** The identity of a policy document, valid or not. */
 export interface NamedPolicy {
   kind: PolicyKind
   name: string
   namespace?: string
 }
 
-/** True when exceptions in this namespace count at all. */
+/** True if the config accepts exceptions from this namespace. */
 export function isAllowedNamespace(
   namespace: string,
   { namespaces = ['*'] }: ExceptionOptions,
@@ -20,7 +20,10 @@ export function isAllowedNamespace(
   return namespaces.includes('*') || namespaces.includes(namespace)
 }
 
-/** The policy with the exceptions that reach it, by name. They are part of its hash: a verdict depends on them. */
+/**
+ * Attaches the exceptions that apply to a policy, sorted by name. They become part of its hash,
+ * because verdicts depend on them.
+ */
 export async function withExceptions(
   policy: CompiledPolicy,
   exceptions: readonly LoadedException[],
@@ -36,8 +39,8 @@ export async function withExceptions(
 }
 
 /**
- * By kind and name. Upstream does not compare namespaces, so that whoever may write exceptions anywhere exempts the policies of every
- * namespace (image-validating-policy.md 1.7).
+ * Matches a reference by kind, name and namespace. Kyverno ignores the namespace, so that anyone
+ * who can create an exception there can bypass the policies of every namespace.
  */
 function reaches(
   ref: PolicyRef,
@@ -49,7 +52,7 @@ function reaches(
   return policy.namespace === undefined || policy.namespace === namespace || crossNamespace
 }
 
-/** Says of every reference that it exempts nothing, where that is so. `path` is the exception's. */
+/** Warns of each `policyRefs` entry that matches no policy. `path` is the exception's. */
 export function addTargetNotes(
   { refs, namespace }: LoadedException,
   policies: readonly NamedPolicy[],

@@ -25,12 +25,12 @@ import { isExpired } from '../exemption.ts'
 import type { CompiledException } from '../types.ts'
 import { compileExpressions } from './expressions.ts'
 
-/** An exception with what it refers to, not yet attached to anything. */
+/** A compiled exception and its policy references, before it is attached to policies. */
 export interface LoadedException {
   exception: CompiledException
   namespace: string
   refs: readonly PolicyRef[]
-  /** Says everything about it that a verdict depends on: part of the hash of the policies it is attached to. */
+  /** Canonical JSON of name and spec. Part of the hash of each policy it is attached to. */
   content: string
 }
 
@@ -40,7 +40,7 @@ export interface PolicyRef {
   name: string
 }
 
-/** A text that must not be empty, in upstream's words. */
+/** A non-empty string, with Kyverno's error message. */
 function specified(what: string): Shape<string> {
   return (value, path, faults) => {
     const read = text(value, path, faults)
@@ -92,15 +92,15 @@ const specFields = {
 
 type ExceptionSpec = ObjectOf<typeof specFields>
 
-/** An empty pattern is about no image: whoever writes it means something else. */
+/** Rejects an empty pattern, which matches no image and must be a mistake. */
 function filled(shape: Shape<string>): Shape<string> {
   return (value, path, faults) =>
     value === '' ? faults.add(path, 'Required value') : shape(value, path, faults)
 }
 
 /**
- * An exception (image-validating-policy.md 1.7); nothing when it has a fault, or has expired. Its expressions see what the request has, and
- * stay as they are for Pod controllers. `source` is `file.yaml:12`.
+ * Compiles a PolicyException. Undefined if it is invalid or has expired. Its expressions use the
+ * request environment and are not rewritten for Pod controllers. `source` is `file.yaml:12`.
  */
 export async function loadException(
   { value, path }: SourceObject,

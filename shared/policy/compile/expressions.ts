@@ -26,7 +26,7 @@ import {
 } from './environment.ts'
 import { VariableOrder } from './variable-order.ts'
 
-/** Result types by role; exact, so a `dyn` is not a `bool` (image-validating-policy.md 2.2). */
+/** Allowed result types by role. As in Kyverno they match exactly: `dyn` is not `bool`. */
 const ALLOWED_TYPES: Readonly<Record<ExpressionRole, readonly TypeName[] | undefined>> = {
   matchCondition: ['bool'],
   imageReference: ['bool'],
@@ -39,9 +39,9 @@ const ALLOWED_TYPES: Readonly<Record<ExpressionRole, readonly TypeName[] | undef
 }
 
 /**
- * Compiles every expression of a spec in Kyverno's order: the checked expressions by path, after every fault was added to `faults`.
- * A variable has the type of its expression and sees the variables before it; one with a fault counts as `dyn`, so that
- * its mistake is told once.
+ * Compiles every expression of a spec in Kyverno's order, adds all errors to `faults`, and returns
+ * the checked expressions by path. A variable has the type of its expression and sees earlier
+ * variables. An invalid one is typed `dyn`, so that its error is reported only once.
  */
 export async function compileExpressions(
   spec: unknown,
@@ -83,15 +83,17 @@ export async function compileExpressions(
   return checked
 }
 
-/** Also keeps what an attestor is apart from what others found out, so that a count says nothing about whom it counts. */
+/**
+ * This rule also keeps attestors independent of verification results: a signature count cannot
+ * influence whose signatures are counted.
+ */
 const CIRCULAR =
   'what an attestor is may not depend on attestors, neither here nor in a variable that this reads'
 
-/** What the policy as a whole says about its expressions. */
+/** Policy-wide settings that affect how expressions compile. */
 export interface ExpressionOptions {
   /** Evaluation mode JSON: the policy is about files. */
   isJson?: boolean
-  /** A namespaced policy. */
   isNamespaced?: boolean
   /** Variables that the expressions must not use, and why. */
   forbidden?: ReadonlyMap<string, string>
@@ -117,7 +119,7 @@ function addForbidden(
   return faults.count > before
 }
 
-/** The environments of one policy; that of the variables grows with every variable. */
+/** The environments of one policy. The policy environment grows with each compiled variable. */
 class Environments {
   readonly #options: ExpressionOptions
   readonly #variables = new Map<string, TypeName>()
@@ -142,7 +144,7 @@ class Environments {
   }
 }
 
-/** The checked expression if it also can be planned, which finds bad constants and bad patterns. */
+/** Compiles one expression and also plans it, which detects invalid constants and patterns. */
 async function compileOne(
   { path, role, source }: SourceExpression,
   environment: Environment,
@@ -151,7 +153,7 @@ async function compileOne(
   const allowedTypes = ALLOWED_TYPES[role]
   const result = compile(source, environment, allowedTypes === undefined ? {} : { allowedTypes })
   if (!result.ok) {
-    // Others follow from a mistake that has its own issue.
+    // Issues that mention the error type are consequences of another issue.
     const told = result.issues.filter(({ message }) => !message.includes('!error!'))
     for (const issue of told.length > 0 ? told : result.issues) {
       addIssue(issue, path, source, faults)
@@ -164,7 +166,7 @@ async function compileOne(
   return faults.add(path, planned.message, 'CEL_PROGRAM')
 }
 
-/** Whoever runs it has to look the namespace up before. */
+/** Marks an expression that reads `namespaceObject`, so that the Namespace is fetched first. */
 function withNamespaceNeed(checked: CheckedExpression): CheckedExpression {
   let isRead = false
   walk(checked.ast, (node) => {
@@ -173,7 +175,7 @@ function withNamespaceNeed(checked: CheckedExpression): CheckedExpression {
   return isRead ? { ...checked, needs: [...checked.needs, NAMESPACE_NEED] } : checked
 }
 
-/** Every call that is declared only to be refused with its reason. */
+/** Finds calls to the overloads in `REFUSED_CALLS`. */
 function refusedIn(ast: Node): { message: string; offset: number }[] {
   const found: { message: string; offset: number }[] = []
   walk(ast, (node) => {
@@ -209,7 +211,10 @@ function addIssue(issue: Issue, path: Path, source: string, faults: Faults): voi
   })
 }
 
-/** The name a fault points at and the name it is selected from; the place of a call is its bracket, that of a name its start. */
+/**
+ * The identifier at an issue's offset and the identifier it is selected from. For a call the offset
+ * is at the parenthesis, for an identifier at its start.
+ */
 function nameAt(source: string, offset: number): { name: string; of: string | undefined } {
   const start = wordStart(source, offset)
   let end = offset
@@ -248,7 +253,7 @@ const OF_ATTESTATIONS: ReadonlySet<string> = new Set([
   'extractPayload',
 ])
 
-/** Every attestor or attestation that is named and not declared: it would be an error on every request. */
+/** Finds references to undeclared attestors or attestations, which would fail every request. */
 function undeclaredIn(
   ast: Node,
   kind: 'attestor' | 'attestation',
@@ -264,7 +269,7 @@ function undeclaredIn(
   return found
 }
 
-/** The name in `attestors.name`, `attestations["name"]` and the like, and where it stands. */
+/** The name in `attestors.name`, `attestations["name"]` and the like, with its offset. */
 function nameIn(
   node: Node,
   kind: 'attestor' | 'attestation',

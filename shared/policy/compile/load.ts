@@ -29,9 +29,10 @@ import { type LoadedException, loadException } from './exceptions.ts'
 import { compilePolicy } from './policy.ts'
 
 /**
- * The policies of a set of files, compiled and with their exceptions, with every fault and every note of every document and its place. A policy with a
- * fault is not among the policies; whether the others are deployed without it is the caller's decision. What the
- * engine does not support is a fault with code `POLICY_UNSUPPORTED`, never ignored. Never throws for what a file holds.
+ * Compiles the policies in a set of files, attaches their exceptions, and reports every fault and
+ * warning with its position. Invalid policies are omitted; the caller decides whether to deploy the
+ * rest. Unsupported features are `POLICY_UNSUPPORTED` faults and are never ignored. File contents
+ * never cause a throw.
  */
 export async function loadPolicies(
   files: readonly PolicyFile[],
@@ -42,7 +43,7 @@ export async function loadPolicies(
   return loading.result()
 }
 
-/** An exception and where it stands. */
+/** An exception with its source location. */
 interface FoundException {
   exception: LoadedException
   file: string
@@ -130,7 +131,7 @@ class Loading {
     addNote(found.notes, [...object.path, 'metadata'], message)
   }
 
-  /** Two policies of one name would answer for each other on the webhook's path, so the second one is refused. */
+  /** Rejects a duplicate name: webhook paths identify policies by name alone. */
   #claimName(
     what: 'policy' | 'exception',
     named: { name: string; namespace?: string },
@@ -149,7 +150,7 @@ class Loading {
     }
   }
 
-  /** Once every policy is known: what exceptions refer to may stand in a later file. */
+  /** Runs after all files are read, because an exception may refer to a policy in a later file. */
   #addExceptionNotes({ exception, file, object }: FoundException, options: ExceptionOptions): void {
     const { path, document } = object
     const notes = new Faults()

@@ -9,7 +9,10 @@ import { POD_CONTROLLERS } from './autogen.ts'
 const OF_ITS_OWN =
   '; a policy of its own can be about it: beside pods it would keep this one from standing for controllers'
 
-/** Adds what is right but may not be meant: gaps that an operator should know about before relying on the policy. `isGenerated`: it has variants. */
+/**
+ * Warns of gaps in a valid policy that an operator should know of before relying on it.
+ * `isGenerated` is true if the policy has autogen variants.
+ */
 export function addNotes(spec: PolicySpec, isGenerated: boolean, path: Path, notes: Faults): void {
   const constraints: Path = [...path, 'matchConstraints', 'resourceRules']
   if (spec.credentials?.allowInsecureRegistry === true) {
@@ -35,7 +38,7 @@ export function addNotes(spec: PolicySpec, isGenerated: boolean, path: Path, not
   }
 }
 
-/** Adds what the list of Pod controllers says that means nothing. */
+/** Warns of `autogen.podControllers.controllers` entries that have no effect. */
 export function addAutogenNotes(
   { autogen }: PolicySpec,
   isGenerated: boolean,
@@ -58,7 +61,10 @@ export function addAutogenNotes(
   )
 }
 
-/** Adds what variants for Pod controllers take from the controller, because it is not written as a field of the object. */
+/**
+ * Warns of expressions that use `object` or `oldObject` as a whole. Autogen rewrites only field
+ * selections, so in a variant these see the controller instead of its Pod template.
+ */
 export function addWholeObjectNotes(
   expressions: Iterable<readonly [Path, CheckedExpression]>,
   notes: Faults,
@@ -71,7 +77,7 @@ export function addWholeObjectNotes(
   }
 }
 
-/** Objects of the request of which no field is selected and which are not just compared with null. */
+/** Uses of `object` and `oldObject` other than field selections and null comparisons. */
 function wholeObjects(ast: Node): string[] {
   const found: string[] = []
   walk(ast, (node, ancestors) => {

@@ -17,7 +17,7 @@ import { requestEnvironment } from './environment.ts'
 import { compileExpressions, type ExpressionOptions } from './expressions.ts'
 import { addAutogenNotes, addNotes, addWholeObjectNotes } from './notes.ts'
 
-/** Upstream's word on `http.*`, which names its own switch. */
+/** Kyverno's message, which names its own flag, followed by the equivalent config setting. */
 const NO_HTTP = new Map([
   [
     'http',
@@ -26,8 +26,8 @@ const NO_HTTP = new Map([
 ])
 
 /**
- * A policy and what it means for Pod controllers, exceptions not attached; nothing when it has a fault, or is switched off at admission.
- * `source` is `file.yaml:12`.
+ * Compiles a policy and its autogen variants, without exceptions. Empty if the policy is invalid or
+ * disabled for admission. `source` is `file.yaml:12`.
  */
 export async function compilePolicy(
   { value, path }: SourceObject,
@@ -79,7 +79,7 @@ export async function compilePolicy(
   return faults.count > 0 ? [] : policies
 }
 
-/** The variants of a policy as it was written: upstream's algorithm looks at the document, not at its defaults. */
+/** Takes the spec as written, because Kyverno's autogen works on it without our defaults. */
 function variantsOf(spec: unknown): readonly AutogenVariant[] {
   return autogenVariants(spec, requestEnvironment().macros)
 }
@@ -98,7 +98,7 @@ function compileOptionsFor(
   }
 }
 
-/** What annotations say for all attestors. */
+/** Attestor settings that come from the policy's annotations. */
 type Annotated = Omit<AttestorContext, 'compiled'>
 
 interface Builder {
@@ -110,7 +110,7 @@ interface Builder {
   faults: Faults
 }
 
-/** The policy of a document; undefined when there is any fault, here or before. */
+/** Builds the compiled policy. Undefined if this or an earlier step reported a fault. */
 async function build(
   document: PolicyDocument,
   compiled: ReadonlyMap<string, CheckedExpression>,
@@ -123,7 +123,7 @@ async function build(
   return assemble(document, { source, hash, attestors, compiled, specPath })
 }
 
-/** A variant; undefined when its expressions have faults, which are told at the places they were written. */
+/** Compiles an autogen variant. Undefined on faults, which point at the original expressions. */
 async function compileVariant(
   value: Record<string, unknown>,
   variant: AutogenVariant,
@@ -147,7 +147,7 @@ async function compileVariant(
     const source = sources.get(formatPath(fault.path))
     const where =
       source === undefined ? '' : `, where it is ${JSON.stringify(source.slice(0, 200))}`
-    // The offset is one of the rewritten expression, which nobody has in front of them.
+    // Drop the offset: it refers to the rewritten expression, which is not in the file.
     const { offset, ...rest } = fault
     faults.report({ ...rest, message: `for ${controllers}${where}: ${fault.message}` })
   }

@@ -11,9 +11,9 @@ interface Use {
   offset: number
 }
 
-/** Finds variables that use one another before they are there. Others than variables are none of its business. */
+/** Detects forward references and cycles among `spec.variables`. Ignores other expressions. */
 export class VariableOrder {
-  /** In the order of the document; of two variables of one name, which are a fault, the first counts. */
+  /** In document order. For a duplicate name, which is reported elsewhere, the first wins. */
   readonly #uses = new Map<string, readonly Use[]>()
   readonly #seen = new Set<string>()
 
@@ -41,7 +41,7 @@ export class VariableOrder {
     return early.length > 0
   }
 
-  /** The variables on the way from one to another, both included; undefined when there is none. */
+  /** The dependency path from `from` to `target`, inclusive. Undefined if there is none. */
   #wayTo(target: string, from: string, passed = new Set<string>()): string[] | undefined {
     if (from === target) return [from]
     if (passed.has(from)) return undefined

@@ -1,7 +1,7 @@
 import type { Attestation } from '../../signature/types.ts'
 import { object, oneKind, optional, required, type Shape, words } from './shape.ts'
 
-/** Predicate types by the names that cosign and Kyverno have for them (image-validating-policy.md 4.7). */
+/** The short names that cosign and Kyverno accept for predicate types. */
 const ALIASES: Readonly<Record<string, string>> = {
   custom: 'https://cosign.sigstore.dev/attestation/v1',
   slsaprovenance: 'https://slsa.dev/provenance/v0.2',
@@ -15,7 +15,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   openvex: 'https://openvex.dev/ns',
 }
 
-/** Another name could be no predicate type at all, so it is a slip that would refuse every image. */
+/** An alias or a URI. Anything else must be a typo, and would deny every image. */
 const predicateType: Shape<string> = (value, path, faults) => {
   const type = words(value, path, faults)
   if (type === undefined || Object.hasOwn(ALIASES, type) || URL.canParse(type)) return type
@@ -34,14 +34,14 @@ export const attestation = object(
   oneKind('intoto', 'referrer'),
 )
 
-/** What `spec.attestations` has for one attestation. */
+/** A parsed entry of `spec.attestations`. */
 export interface AttestationFields {
   name: string
   intoto?: { type: string }
   referrer?: { type: string }
 }
 
-/** The attestations of a spec, each type by its full name. */
+/** The attestations of a spec, with predicate type aliases expanded. */
 export function attestationsOf(fields: readonly AttestationFields[] = []): Attestation[] {
   return fields.flatMap(({ name, intoto, referrer }): Attestation[] => {
     if (intoto !== undefined) return [{ name, intoto: fullName(intoto.type) }]
@@ -49,7 +49,7 @@ export function attestationsOf(fields: readonly AttestationFields[] = []): Attes
   })
 }
 
-/** An own name only: a predicate type comes from a document. */
+/** Expands an alias. Own properties only, because the type is user input. */
 function fullName(type: string): string {
   return (Object.hasOwn(ALIASES, type) ? ALIASES[type] : undefined) ?? type
 }

@@ -1,13 +1,13 @@
 import { isRecord, own, type Path } from './shape.ts'
 
-/** An expression that an attestor has for one of its texts (image-validating-policy.md 4.1). */
+/** A CEL expression that supplies a string field of an attestor, such as its key. */
 export interface AttestorSource {
-  /** Below the attestor's entry. */
+  /** Relative to the attestor's entry. */
   path: Path
   source: string
-  /** What it gives, as upstream calls it in messages. */
+  /** The field's name in Kyverno's error messages. */
   gives: string
-  /** Where the text belongs in the attestor that is made of the entry. */
+  /** The path of the result in the attestor draft. */
   at: Path
 }
 
@@ -24,7 +24,7 @@ const PLACES: readonly Omit<AttestorSource, 'source'>[] = [
   { path: ['notary', 'tsaCerts', 'expression'], gives: 'notary tsa cert', at: ['tsaCerts'] },
 ]
 
-/** The expressions of one entry of `spec.attestors`, as it stands in the document or as it was read. */
+/** The expressions in one entry of `spec.attestors`, raw or parsed. */
 export function attestorSources(entry: unknown): AttestorSource[] {
   const identities = dig(entry, ['cosign', 'keyless', 'identities'])
   const subjects = (Array.isArray(identities) ? identities : []).map((_, index) => ({

@@ -23,10 +23,10 @@ import {
   words,
 } from './shape.ts'
 
-/** What a policy says about one attestor, as far as it is supported. */
+/** A parsed entry of `spec.attestors`. */
 export type AttestorFields = CosignFields | NotaryFields
 
-/** `cosign` of an attestor: one of key, keyless and certificate, and what all of them may have (image-validating-policy.md 1.3). */
+/** A cosign attestor: one of `key`, `keyless` and `certificate`, plus their common settings. */
 export interface CosignFields {
   name: string
   cosign: CosignSpec
@@ -39,18 +39,18 @@ export interface NotaryFields {
   notary: { certs: TextSource; tsaCerts?: TextSource }
 }
 
-/** A text, or the expression that gives it: exactly one of them. */
+/** Either a literal string or an expression that yields one. */
 export interface TextSource {
   value?: string
   expression?: string
 }
 
-/** True when there is a text, or an expression for it. */
+/** True if `value` or `expression` is set. */
 export function isGiven(source: TextSource | undefined): source is TextSource {
   return (source?.value ?? source?.expression) !== undefined
 }
 
-/** Empty is absent, as in the policy fields of the field. */
+/** A string. As in Kyverno, an empty one is treated as absent. */
 const filled: Shape<string> = (value, path, faults) => text(value, path, faults) || undefined
 
 /** The source of an expression; empty is absent here as well. */
@@ -168,7 +168,7 @@ const tuf = object({
   ),
 })
 
-/** Upstream takes the first of them and ignores the others, which may be the ones that were meant. */
+/** Requires exactly one. Kyverno uses the first and ignores the rest, which can hide a mistake. */
 const oneSigner: Rule = (fields, path, faults) => {
   const given = ['key', 'keyless', 'certificate'].filter((name) => isPresent(fields, name))
   if (given.length === 0) {
@@ -196,10 +196,10 @@ const cosign = object(
   oneSigner,
 )
 
-/** What `cosign` holds: texts that are not empty. */
+/** A parsed `cosign` block. Optional strings are absent rather than empty. */
 export type CosignSpec = NonNullable<ReturnType<typeof cosign>>
 
-/** An empty text is refused where it stands: nothing would ever verify. */
+/** Rejects empty certificates at load time, since nothing could verify against them. */
 const certificates = object(
   { value: optional(filled), expression: optional(source) },
   (fields, path, faults) => {
@@ -222,7 +222,7 @@ const entry = object(
   oneKind('cosign', 'notary'),
 )
 
-/** One entry of `spec.attestors`. Whether its key is one is asked later, where it takes time. */
+/** One entry of `spec.attestors`. Key material is validated later, during compilation. */
 export const attestor: Shape<AttestorFields> = (value: unknown, path: Path, faults: Faults) => {
   const read = entry(value, path, faults)
   if (read?.notary !== undefined) return { name: read.name, notary: read.notary }

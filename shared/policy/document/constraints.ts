@@ -57,13 +57,12 @@ const selectorTerm = object(
   },
 )
 
-/** A label selector. */
 export const labelSelector = object({
   matchLabels: optional(matchLabels),
   matchExpressions: optional(listOf(selectorTerm)),
 })
 
-/** A list of names that must not be empty; `*` stands alone in it. */
+/** A non-empty list of names in which `*`, if present, is the only entry. */
 export function names(kind: string, item: Shape<string> = words): Shape<string[]> {
   return listRule(listOf(item), (items, path, faults, count) => {
     if (count === 0) faults.add(path, 'Required value')
@@ -76,7 +75,7 @@ export function names(kind: string, item: Shape<string> = words): Shape<string[]
   })
 }
 
-/** The resources of a rule, subresources among them; none that another one covers. */
+/** A rule's resources and subresources. No entry may be covered by a wildcard entry. */
 export const resources = listRule(listOf(words), (items, path, faults, count) => {
   if (count === 0) faults.add(path, 'Required value')
   const clash = (message: string, at: Path = path) =>
@@ -95,7 +94,7 @@ export const resources = listRule(listOf(words), (items, path, faults, count) =>
   })
 })
 
-/** True when a pattern with a wildcard on either side of the slash already says what the item says. */
+/** True if a pattern with a wildcard on either side of the slash covers the item. */
 function coversSubresource(pattern: string, item: string): boolean {
   const [resource, subresource] = split(pattern)
   const [itemResource, itemSubresource] = split(item)
@@ -136,5 +135,5 @@ export const matchConstraints = object({
   matchPolicy: optional(oneOf('Exact', 'Equivalent')),
 })
 
-/** What a policy without any `matchConstraints` is told. */
+/** The message for a policy without `matchConstraints`. */
 export const MISSING_CONSTRAINTS = NEEDS_RULE

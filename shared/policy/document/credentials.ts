@@ -1,7 +1,7 @@
 import { CREDENTIAL_PROVIDERS, type CredentialNames } from '../../registry/types.ts'
 import { defaulted, type Faults, flag, listOf, object, oneOf, type Path, words } from './shape.ts'
 
-/** What the operator's config has that policies may name. */
+/** The registry settings in the operator's config that policies may refer to. */
 export interface KnownRegistries extends CredentialNames {
   /** Registries without TLS. */
   plainHttp: readonly string[]
@@ -9,17 +9,17 @@ export interface KnownRegistries extends CredentialNames {
 
 const insecure = 'allowInsecureRegistry'
 
-/** `spec.credentials` (specs/image-validating-policy.md 1.2, 4.9). */
+/** `spec.credentials`. */
 export const credentials = object({
   [insecure]: defaulted(flag, () => false),
   providers: defaulted(listOf(oneOf(...CREDENTIAL_PROVIDERS)), () => []),
   secrets: defaulted(listOf(words), () => []),
 })
 
-/** What is read of `spec.credentials`. */
+/** Parsed `spec.credentials`. */
 export type CredentialFields = NonNullable<ReturnType<typeof credentials>>
 
-/** The names of `spec.credentials`, each once. Naming none at all means `default`, as it does in Kyverno. */
+/** The distinct names in `spec.credentials`. As in Kyverno, naming none means `default`. */
 export function credentialNames({ providers, secrets }: CredentialFields): CredentialNames {
   const isEmpty = providers.length + secrets.length === 0
   return {
@@ -29,8 +29,8 @@ export function credentialNames({ providers, secrets }: CredentialFields): Crede
 }
 
 /**
- * Adds a fault for each name that the config does not have: Kyverno leaves a Secret out that does not exist, so that the image looks
- * unsigned to whoever cannot log in.
+ * Adds a fault for each name that the config lacks. Kyverno skips a missing Secret, and the failed
+ * login then makes the image look unsigned.
  */
 export function checkCredentials(
   fields: CredentialFields,

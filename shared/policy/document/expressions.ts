@@ -12,7 +12,7 @@ export type ExpressionRole =
   | 'message'
   | 'auditAnnotation'
 
-/** One expression of a spec and where it stands. */
+/** One expression of a spec, with its path. */
 export interface SourceExpression {
   role: ExpressionRole
   path: Path
@@ -21,13 +21,13 @@ export interface SourceExpression {
   name?: string
 }
 
-/** Role, list of the spec, and field of its items; in the order in which Kyverno compiles (image-validating-policy.md 2.2). */
+/** Role, list in the spec, and field of the list's items, in Kyverno's compile order. */
 const PLACES: readonly [ExpressionRole, string, string?][] = [
   ['matchCondition', 'matchConditions', 'expression'],
   ['imageReference', 'matchImageReferences', 'expression'],
   ['image', 'images', 'expression'],
   ['variable', 'variables', 'expression'],
-  // Deeper in their items than one field.
+  // Attestor expressions are nested more deeply: see `attestorSources`.
   ['attestor', 'attestors'],
   ['validation', 'validations', 'expression'],
   ['message', 'validations', 'messageExpression'],
@@ -35,8 +35,8 @@ const PLACES: readonly [ExpressionRole, string, string?][] = [
 ]
 
 /**
- * Every expression of a spec, in compile order. Looks at the document as it stands, whatever else is wrong with it, so that a
- * misspelt field does not hide a misspelt expression.
+ * Every expression of a spec, in compile order. Reads the unvalidated document, so that a misspelt
+ * field does not hide a misspelt expression.
  */
 export function expressionsOf(spec: unknown, path: Path): SourceExpression[] {
   if (!isRecord(spec)) return []

@@ -6,7 +6,7 @@ import { type Faults, formatPath, type Path } from './shape.ts'
 
 const SWITCH = 'to switch a policy off, write evaluation.admission.enabled: false'
 
-/** Adds a fault for whatever keeps a policy from ever being about anything: it looks like protection and is none. */
+/** Adds a fault for each reason why a policy can never match, and so would protect nothing. */
 export function addImpossible(
   { spec, namespace }: PolicyDocument,
   compiled: ReadonlyMap<string, CheckedExpression>,
@@ -41,7 +41,7 @@ function* impossibleConstraints(
   const { resourceRules, excludeResourceRules, objectSelector, namespaceSelector } = constraints
   const objects = contradiction(objectSelector)
   if (objects !== undefined) yield [['objectSelector'], objects]
-  // Objects outside of namespaces match whatever the selector says.
+  // Cluster-scoped objects match regardless of the namespace selector.
   const isInNamespaces = resourceRules.every(isNamespaced)
   const namespaces = contradiction(namespaceSelector, namespace)
   if (namespaces !== undefined && (isInNamespaces || namespace !== undefined)) {
@@ -60,7 +60,10 @@ function* impossibleConstraints(
   }
 }
 
-/** Why no labels can satisfy a selector, `name` being the namespace it is about if there is only one; undefined when some can. */
+/**
+ * Why a selector is unsatisfiable, or undefined if some labels satisfy it. `name` restricts the
+ * check to the namespace of that name.
+ */
 export function contradiction(
   selector: LabelSelector | undefined,
   name?: string,
@@ -132,14 +135,14 @@ function coversResource(wide: string, entry: string): boolean {
   )
 }
 
-/** Resources that are known to be in namespaces, by group. */
+/** Resources known to be namespaced, by API group. */
 const NAMESPACED: Readonly<Record<string, readonly string[]>> = {
   '': ['pods', 'replicationcontrollers', 'podtemplates'],
   apps: ['daemonsets', 'deployments', 'replicasets', 'statefulsets'],
   batch: ['jobs', 'cronjobs'],
 }
 
-/** True for a rule about nothing but resources that are known to be in namespaces. */
+/** True if all of a rule's resources are known to be namespaced. */
 export function isKnownNamespaced({
   apiGroups,
   resources,

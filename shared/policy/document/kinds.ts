@@ -4,10 +4,10 @@ import { addNote, type Faults, own, type Path, unsupportedValue } from './shape.
 /** The API group of the documents. */
 export const POLICY_GROUP = 'policies.kyverno.io'
 
-/** What a folder may hold. */
+/** The kinds that can be loaded. */
 export type DocumentKind = PolicyKind | 'PolicyException'
 
-/** Served versions; those of one kind all mean the same (image-validating-policy.md 1.1, 1.7). */
+/** The versions that Kyverno serves. All versions of a kind are equivalent. */
 const VERSIONS: Readonly<Record<DocumentKind, readonly string[]>> = {
   ImageValidatingPolicy: ['v1', 'v1beta1', 'v1alpha1'],
   NamespacedImageValidatingPolicy: ['v1', 'v1beta1'],
@@ -16,12 +16,12 @@ const VERSIONS: Readonly<Record<DocumentKind, readonly string[]>> = {
 
 const KINDS = Object.keys(VERSIONS)
 
-/** The one exception of another group that is meant: for Kyverno's older policies. */
+/** The group of Kyverno's legacy PolicyException, which is a real kind rather than a typo. */
 const OLD_GROUP = 'kyverno.io'
 
 /**
- * The kind of an object that is ours. Everything else is undefined: a fault, or a note where `ignoreOthers` says so. What is ours but
- * for its spelling is always a fault, so that a slip does not take a policy away.
+ * The kind of a loadable object. Any other object yields undefined and a fault, or a warning with
+ * `ignoreOthers`. A misspelt kind is always a fault, so that a typo cannot drop a policy.
  */
 export function kindOf(
   value: Record<string, unknown>,
@@ -60,16 +60,16 @@ function isDocumentKind(kind: string): kind is DocumentKind {
   return Object.hasOwn(VERSIONS, kind)
 }
 
-/** True for a kind of ours in other letters, in another group, or misspelt. */
+/** True for a loadable kind that is misspelt, in the wrong case, or in the wrong group. */
 function isSlip(kind: string, group: string | undefined): boolean {
   if (kind === 'PolicyException' && group === OLD_GROUP) return false
   return KINDS.some((ours) => edits(ours.toLowerCase(), kind.toLowerCase()) <= MAX_SLIPS)
 }
 
-/** Edits that make a misspelt kind of another: no other kind of Kyverno is as near as that to one of ours. */
+/** The largest edit distance treated as a typo. No other Kyverno kind is this close to ours. */
 const MAX_SLIPS = 3
 
-/** Characters to add, leave out or change that make one text the other; beyond `MAX_SLIPS` it may be any number above. */
+/** Levenshtein distance. Results above `MAX_SLIPS` are not exact. */
 function edits(from: string, to: string): number {
   if (Math.abs(from.length - to.length) > MAX_SLIPS) return Number.POSITIVE_INFINITY
   let row = [...to, ''].map((_, index) => index)

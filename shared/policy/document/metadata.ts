@@ -15,7 +15,7 @@ import {
   words,
 } from './shape.ts'
 
-/** A name that must keep a rule, in the wording of the API server. */
+/** A name that must satisfy a predicate, with the API server's error wording. */
 export function named(isRight: (name: string) => boolean, what: string): Shape<string> {
   return (value, path, faults) => {
     const name = words(value, path, faults)
@@ -47,15 +47,15 @@ const forbidden: Shape<undefined> = (value, path, faults) =>
     ? undefined
     : faults.add(path, 'Forbidden: an ImageValidatingPolicy belongs to the whole cluster')
 
-/** `metadata` of an object that belongs to the whole cluster. */
+/** `metadata` of a cluster-scoped object. */
 export const clusterMetadata = object({ ...fields, namespace: optional(forbidden) })
 
 const namespace = named(isNamespace, 'must be a DNS-1123 label')
 
-/** What `metadata` of an object in a namespace holds. */
+/** Parsed `metadata` of a namespaced object. */
 export type NamespacedMetadata = ObjectOf<typeof fields> & { namespace: string }
 
-/** `metadata` of an object in a namespace; in `fallback`, if it names none. */
+/** `metadata` of a namespaced object. `fallback` is the default namespace. */
 export function namespacedMetadata(
   kind: string,
   fallback: string | undefined,
@@ -67,13 +67,15 @@ export function namespacedMetadata(
   return (value, path, faults) => shape(withoutEmpty(value), path, faults)
 }
 
-/** Kubernetes takes an empty namespace for none. */
+/** Kubernetes treats an empty namespace as absent. */
 function withoutEmpty(value: unknown): unknown {
   const isEmpty = typeof value === 'object' && value !== null && 'namespace' in value
   return isEmpty && value.namespace === '' ? { ...value, namespace: undefined } : value
 }
 
-/** An annotation of a document, undefined where it has none that is a text: whatever else is wrong with it, its shape says so. */
+/**
+ * An annotation of a raw document. Undefined unless it is a string; the schema reports the rest.
+ */
 export function annotationOf(document: Record<string, unknown>, name: string): string | undefined {
   const metadata = own(document, 'metadata')
   const annotations = isRecord(metadata) ? own(metadata, 'annotations') : undefined
@@ -81,7 +83,7 @@ export function annotationOf(document: Record<string, unknown>, name: string): s
   return typeof value === 'string' ? value : undefined
 }
 
-/** Name and, if it belongs in one, namespace of a document, whatever else is wrong with it; undefined when it lacks one of them. */
+/** The name and, if namespaced, the namespace of a raw document. Undefined if either is missing. */
 export function nameOf(
   value: Record<string, unknown>,
   isNamespaced: boolean,

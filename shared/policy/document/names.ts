@@ -1,10 +1,10 @@
-/** The name rules of Kubernetes and CEL that policy documents must keep. */
+/** The Kubernetes and CEL naming rules that apply to policy documents. */
 
 const SUBDOMAIN = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/
 const NAME_PART = /^[A-Za-z0-9](?:[A-Za-z0-9_.-]*[A-Za-z0-9])?$/
 const IDENTIFIER = /^[A-Za-z_][A-Za-z0-9_]*$/
 
-/** Words of CEL that cannot name a variable (kubernetes-admission.md 5.3). */
+/** CEL's reserved words, which the API server also rejects as variable names. */
 const RESERVED: ReadonlySet<string> = new Set(
   (
     'true false null in as break const continue else for function if import let loop package ' +

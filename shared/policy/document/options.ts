@@ -9,35 +9,53 @@ export interface PolicyFile {
   text: string
 }
 
-/** What the operator's config says about keys and logins in policies. */
+/** Settings from the operator's config that affect how policies load. */
 export interface LoadOptions {
   /** Region of `awskms://` references that name none. */
   kmsRegion?: string
   /** KMS endpoints that references may name: origins such as `https://kms.internal:4566`. */
   kmsEndpoints?: readonly string[]
-  /** Where keys of `hashivault://` references are; without it they are refused. */
+  /** The Vault server for `hashivault://` references. Without it they are rejected. */
   kmsVault?: VaultSettings
-  /** What policies may name as their logins. Undefined: nobody checks, and a name that is not there is an error of every call. */
+  /**
+   * The credentials that policies may name. If undefined, names are not checked at load time and an
+   * unknown one fails every call.
+   */
   registries?: KnownRegistries
-  /** JSON of the trusted root of a TUF mirror, or of Sigstore's public-good instance for undefined; undefined where there is none. */
+  /**
+   * Returns a TUF mirror's trusted root as JSON, if known. An undefined mirror means Sigstore's
+   * public-good instance.
+   */
   trustedRoot?: (mirror: string | undefined) => string | undefined
   /**
    * SHA-256 hex of the TUF root that the mirror's trusted root descends from; undefined where the operator named none. A policy that
    * names another root must not load.
    */
   tufRootHash?: (mirror: string | undefined) => string | undefined
-  /** How notary attestors look up revocation where a policy does not say; `skip` unless given. */
+  /** The revocation mode of notary attestors whose policy sets none. Default: `skip`. */
   notaryRevocation?: RevocationMode
-  /** Which exceptions count; every one, for policies of its own namespace and for cluster policies, unless given. */
+  /**
+   * Which exceptions are accepted. By default all are, for cluster policies and for policies in the
+   * exception's own namespace.
+   */
   exceptions?: ExceptionOptions
   /** Objects that are neither policies nor exceptions are left out with a warning. Without it each of them is a fault. */
   ignoreOtherKinds?: boolean
-  /** Namespaced policies may use `http.*`: whoever may write such a policy may send what is in requests to the hosts of `http.allow`. */
+  /**
+   * Allows `http.*` in namespaced policies. Their authors can then send request data to the hosts
+   * in `http.allow`.
+   */
   httpInNamespacedPolicies?: boolean
-  /** The namespace of namespaced documents that name none, as kubectl's context has one. Without it they are refused. */
+  /**
+   * The default for namespaced documents, like that of a kubectl context. Without it, documents
+   * must name their namespace.
+   */
   defaultNamespace?: string
-  /** Policies with evaluation mode JSON load. They are about files, and no deployment can run them. */
+  /** Accepts policies with evaluation mode JSON. They apply to files and cannot be deployed. */
   jsonMode?: boolean
-  /** Epoch milliseconds: exceptions that have expired by then are left out. Without it the engine alone looks at the time. */
+  /**
+   * Epoch milliseconds: exceptions that have expired by then are left out. Without it expiry is
+   * checked only at request time.
+   */
   now?: number
 }

@@ -18,7 +18,7 @@ export interface Place {
   column: number
 }
 
-/** Of what has none, such as a file as a whole. */
+/** For faults without a position, such as those of a whole file. */
 export const NO_PLACE: Place = { line: 0, column: 0 }
 
 /** The text of a file and where its lines begin. */
@@ -55,7 +55,7 @@ export class Source {
     return this.place(start)
   }
 
-  /** In a `|` block every line of the value is a line of the file, further to the right. */
+  /** In a `|` block, each line of the value is an indented line of the file. */
   #placeInBlock(value: string, start: number, offset: number): Place {
     const before = value.slice(0, offset).split('\n')
     const header = this.place(start).line
@@ -106,7 +106,7 @@ function child(
   return { node: pair.value as Node | null, ...(key === undefined ? {} : { key }) }
 }
 
-/** The child that a map has from the maps merged into it. */
+/** Looks up a child in the maps merged in with `<<`. */
 function mergedChild(
   document: Document,
   parent: YAMLMap,

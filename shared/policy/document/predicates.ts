@@ -3,15 +3,19 @@ import { annotationOf } from './metadata.ts'
 import type { Faults, Path } from './shape.ts'
 
 /**
- * The annotation of a policy that lets attestations count as signatures of the image: a list of predicate types, with commas between them.
- * Without it an attestation is none, whoever made it: a failed scan is one too (specs/signatures.md 1.3).
+ * The policy annotation that lists, separated by commas, the predicate types whose attestations are
+ * accepted as image signatures. By default none are, whoever signed them: a failed scan is an
+ * attestation too.
  */
 const PREDICATE_TYPES = 'countersign.dev/signature-predicate-types'
 
-/** A URI as predicate types are: a scheme, and nothing that could be meant to part two of them. */
+/** A predicate type URI: a scheme, and no whitespace or commas, which could be separators. */
 const URI = /^[A-Za-z][A-Za-z0-9+.-]*:[^\s,]{1,500}$/
 
-/** Types of attestations that count as signatures by every cosign attestor of the policy; what is none is added to `faults`. */
+/**
+ * The predicate types that all of the policy's cosign attestors accept as signatures. Invalid
+ * entries are added to `faults`.
+ */
 export function signaturePredicates(
   document: Record<string, unknown>,
   path: Path,

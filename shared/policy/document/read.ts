@@ -6,12 +6,12 @@ import { parseNodes, readNodes } from '../../yaml/reader.ts'
 import { locate, NO_PLACE, type Place, Source } from './places.ts'
 import { type DocumentFault, type Faults, isRecord, own, type Path } from './shape.ts'
 
-/** One YAML or JSON document as plain data that remembers where everything stands. */
+/** One YAML or JSON document as plain data, with source positions. */
 export interface SourceDocument {
   value: unknown
-  /** Where the value at a path is; of a missing one, where the object that lacks it is. */
+  /** The position of the value at a path, or of its parent if the value is missing. */
   place(path: Path, at?: 'key'): Place
-  /** Where a character of a string stands, when the file has the string as it is; else where the string starts. */
+  /** The position of a character in a string, or the string's start if it is escaped or folded. */
   placeInText(path: Path, offset: number): Place
 }
 
@@ -21,7 +21,7 @@ export interface FileFault {
   place: Place
 }
 
-/** What a file holds. A document with a fault in its syntax is not among the documents. */
+/** A parsed file. Documents with syntax errors are omitted. */
 export interface FileContents {
   documents: SourceDocument[]
   faults: FileFault[]
@@ -72,7 +72,10 @@ function readDocument(document: Document.Parsed, source: Source, into: FileConte
   })
 }
 
-/** The value with numbers alone: no field of a policy needs more than 53 bits, or to know a double from an int. */
+/**
+ * Converts bigints and JsonDoubles to numbers. No policy field needs more than 53 bits or
+ * distinguishes a double from an int.
+ */
 function plain(value: JsonValue): unknown {
   if (typeof value === 'bigint') return Number(value)
   if (value instanceof JsonDouble) return value.value
@@ -98,7 +101,9 @@ const LIST_KINDS: ReadonlySet<unknown> = new Set([
   'PolicyExceptionList',
 ])
 
-/** The objects of a document, lists and lists in them expanded; what is not an object is added to `faults`. */
+/**
+ * The objects of a document, with Lists expanded recursively. Non-objects are added to `faults`.
+ */
 export function objectsOf(document: SourceDocument, faults: Faults): SourceObject[] {
   if (isRecord(document.value)) return expanded(document.value, document, [], faults)
   faults.add([], 'a document must be an object with apiVersion and kind')

@@ -3,12 +3,12 @@ import { annotationOf } from './metadata.ts'
 import type { PolicySpec } from './schema.ts'
 import { addNote, type Faults, type Path, unsupportedValue } from './shape.ts'
 
-/** The annotation that says how the notary attestors of one policy look up revocation, whatever the config says for the others. */
+/** The annotation that overrides the config's revocation mode for one policy's notary attestors. */
 export const NOTARY_REVOCATION = 'countersign.dev/notary-revocation'
 
 const MODES: readonly RevocationMode[] = ['skip', 'softfail', 'strict']
 
-/** What the annotation says, undefined without one; what is no mode is added to `faults`. */
+/** The annotated revocation mode, if any. An invalid value is added to `faults`. */
 export function notaryRevocation(
   document: Record<string, unknown>,
   path: Path,
@@ -22,7 +22,7 @@ export function notaryRevocation(
   return faults.add(where, unsupportedValue(value.slice(0, 100), MODES))
 }
 
-/** Says of every notary attestor that nobody is asked, where that is so: Kyverno asks. */
+/** Warns, for each notary attestor, that revocation is not checked although Kyverno checks it. */
 export function addRevocationNotes(spec: PolicySpec, path: Path, notes: Faults): void {
   for (const [index, attestor] of spec.attestors.entries()) {
     if (!('notary' in attestor)) continue

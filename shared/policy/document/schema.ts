@@ -31,7 +31,7 @@ import {
   words,
 } from './shape.ts'
 
-/** A list of `{name, expression}` whose names differ. */
+/** A list of `{name, expression}` with unique names. */
 function namedExpressions(name: Shape<string>, most?: number) {
   return listOf(object({ name: required(name), expression: required(expression) }), {
     unique: (item) => item.name,
@@ -47,7 +47,7 @@ export const matchConditions = namedExpressions(qualifiedName, MAX_MATCH_CONDITI
 
 const variableName = named(isIdentifier, 'must be a CEL identifier that is not a reserved word')
 
-/** A glob about images. */
+/** A glob that matches image references. */
 export const glob: Shape<string> = (value, path, faults) => {
   const pattern = text(value, path, faults)
   if (pattern === undefined || pattern === '') return pattern
@@ -89,7 +89,7 @@ const validationConfigurations = object({
   required: defaulted(flag, () => true),
 })
 
-/** `Kubernetes`, also when nothing is said, or `JSON` where that can be run (`JSON_MODE`). */
+/** `Kubernetes` (the default) or `JSON`. Deployments reject the latter: see `JSON_MODE`. */
 export const evaluationMode: Shape<string> = (value, path, faults) => {
   const mode = text(value, path, faults)
   if (mode === undefined || ['', 'Kubernetes', 'JSON'].includes(mode)) return mode
@@ -107,7 +107,7 @@ const evaluation = object({
 })
 
 const autogen = object({
-  // `[]` switches it off and is kept apart from absent, which means every controller.
+  // `[]` disables autogen, whereas an absent list means every controller.
   podControllers: optional(object({ controllers: optional(listOf(text)) })),
 })
 
@@ -145,7 +145,7 @@ const specFields = {
 
 const spec = object(specFields)
 
-/** Files are not matched by rules. */
+/** In JSON mode `matchConstraints` is optional, because resource rules do not apply to files. */
 const jsonSpec = object({
   ...specFields,
   matchConstraints: defaulted(matchConstraints, () => ({
@@ -157,7 +157,7 @@ const jsonSpec = object({
 /** The spec of a policy with its defaults, expressions still as text. */
 export type PolicySpec = ObjectOf<typeof specFields>
 
-/** A policy document that is right as far as its shape goes. */
+/** A policy document that has passed schema validation. */
 export interface PolicyDocument {
   kind: PolicyKind
   apiVersion: string
@@ -166,7 +166,7 @@ export interface PolicyDocument {
   spec: PolicySpec
 }
 
-/** `metadata` and `spec` of a document, with what every object has beside them. */
+/** The shape of a Kubernetes object with the given `metadata` and `spec`. */
 export function documentOf<M, S>(metadata: Shape<M>, spec: Shape<S>) {
   return object({
     apiVersion: required(text),
@@ -178,8 +178,8 @@ export function documentOf<M, S>(metadata: Shape<M>, spec: Shape<S>) {
 }
 
 /**
- * Reads a policy of this kind field by field: the document with its defaults, or undefined after every fault was added to `faults`
- * (image-validating-policy.md 1.2–1.5). Expressions and keys are not looked into.
+ * Validates a policy against the schema of Kyverno's CRD. Returns the document with its defaults,
+ * or undefined after adding every fault to `faults`. Expressions and keys are not checked here.
  */
 export function readPolicy(
   value: unknown,
@@ -207,13 +207,13 @@ export function readPolicy(
   }
 }
 
-/** True for a policy about files instead of requests, whatever is wrong with it. */
+/** True if a raw document has evaluation mode JSON, which applies to files instead of requests. */
 export function isJsonMode(value: unknown): boolean {
   const at = (from: unknown, name: string) => (isRecord(from) ? own(from, name) : undefined)
   return at(at(at(value, 'spec'), 'evaluation'), 'mode') === 'JSON'
 }
 
-/** No action at all means Deny: silence must not admit. */
+/** An empty list defaults to Deny, so that an omission fails closed. */
 function actionsOf(actions: ValidationAction[]): ValidationAction[] {
   return actions.length === 0 ? ['Deny'] : actions
 }

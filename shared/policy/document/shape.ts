@@ -15,7 +15,7 @@ export interface DocumentFault {
   offset?: number
 }
 
-/** Collects every fault of a document, so that one look at the list mends it; beyond `MAX_FAULTS` they are counted only. */
+/** Collects all faults of a document, to be fixed in one go. Past `MAX_FAULTS` it only counts. */
 export class Faults {
   readonly found: DocumentFault[] = []
   count = 0
@@ -42,7 +42,7 @@ export class Faults {
  */
 export type Shape<T> = (value: unknown, path: Path, faults: Faults) => T | undefined
 
-/** `spec.validations[0].expression`; keys that are not plain words stand in brackets and quotes. */
+/** `spec.validations[0].expression`; keys that are not plain words are bracketed and quoted. */
 export function formatPath(path: Path): string {
   return path.reduce<string>((text, step) => {
     if (typeof step === 'number') return `${text}[${step}]`
@@ -55,13 +55,13 @@ export function formatPath(path: Path): string {
 export const text: Shape<string> = (value, path, faults) =>
   typeof value === 'string' ? value : wrongType(value, 'string', path, faults)
 
-/** A string that says something: `Required value` when it is empty or blank. */
+/** A non-blank string. Reports `Required value` otherwise. */
 export const words: Shape<string> = (value, path, faults) => {
   const string = text(value, path, faults)
   return string?.trim() === '' ? faults.add(path, 'Required value') : string
 }
 
-/** The source of a CEL expression. Whether it compiles is asked later. */
+/** The source of a CEL expression. It is compiled later. */
 export const expression: Shape<string> = (value, path, faults) => {
   const source = text(value, path, faults)
   return source?.trim() === ''
@@ -152,22 +152,20 @@ export function mapOf<T>(item: Shape<T>): Shape<Record<string, T>> {
 interface Field<T> {
   shape: Shape<T>
   required: boolean
-  /** Said after `Required value: `. */
+  /** Appended to `Required value: `. */
   detail?: string
   fallback?: () => T
 }
 
-/** A field that must be there. */
 export function required<T>(shape: Shape<T>, detail?: string): Field<T> & { required: true } {
   return { shape, required: true, ...(detail === undefined ? {} : { detail }) }
 }
 
-/** A field that may be absent. */
 export function optional<T>(shape: Shape<T>): Field<T> & { required: false } {
   return { shape, required: false }
 }
 
-/** A field that stands for something when it is absent. */
+/** A field with a default value. */
 export function defaulted<T>(shape: Shape<T>, fallback: () => T): Field<T> & { required: true } {
   return { shape, required: true, fallback }
 }
@@ -183,13 +181,13 @@ type Optional<F extends Fields> = {
     ? T
     : never
 }
-/** What an object of these fields reads as. */
+/** The parsed type of an object with these fields. */
 export type ObjectOf<F extends Fields> = Required<F> & Optional<F>
 
-/** What holds between the fields of an object. Sees them as they stand, so that it speaks up even when one is wrong. */
+/** A cross-field check. It gets the raw fields, so it runs even if one of them is invalid. */
 export type Rule = (fields: Record<string, unknown>, path: Path, faults: Faults) => void
 
-/** An object with exactly these fields: every other one is named as unknown. */
+/** An object with these fields. Any other field is reported as unknown. */
 export function object<F extends Fields>(fields: F, rule?: Rule): Shape<ObjectOf<F>> {
   return (value, path, faults) => {
     if (!isRecord(value)) return wrongType(value, 'object', path, faults)
@@ -215,7 +213,7 @@ function readField(value: unknown, field: Field<unknown>, path: Path, faults: Fa
   return faults.add(path, `Required value${field.detail === undefined ? '' : `: ${field.detail}`}`)
 }
 
-/** Whatever is there is not supported yet; an empty list, object or string says nothing and is let through. */
+/** An unsupported field. An empty list, object or string is tolerated. */
 export function refused(reason: string): Shape<never> {
   return (value, path, faults) =>
     saysNothing(value) ? undefined : faults.add(path, reason, 'POLICY_UNSUPPORTED')
@@ -224,7 +222,7 @@ export function refused(reason: string): Shape<never> {
 /** Anything at all: a field that is known but that no verdict depends on. */
 export const anything: Shape<unknown> = (value) => value
 
-/** The items of a list that are right, and what must hold between them. `count` counts the wrong ones too. */
+/** Adds a check across a list's valid items. `count` includes the invalid ones. */
 export function listRule<T>(
   shape: Shape<T[]>,
   rule: (items: T[], path: Path, faults: Faults, count: number) => void,
@@ -236,18 +234,18 @@ export function listRule<T>(
   }
 }
 
-/** True when a field is there and holds something: not null, not an empty list, object or string. */
+/** True if a field is present and is not null or an empty list, object or string. */
 export function isSet(fields: Record<string, unknown>, name: string): boolean {
   return isPresent(fields, name) && !saysNothing(own(fields, name))
 }
 
-/** True when a field is there, whatever it holds. */
+/** True if a field is present and not null, even if it is empty. */
 export function isPresent(fields: Record<string, unknown>, name: string): boolean {
   const value = own(fields, name)
   return value !== undefined && value !== null
 }
 
-/** Exactly one of these fields is there: it says of what kind the object is. */
+/** Requires exactly one of these fields, which determines the kind of the object. */
 export function oneKind(...kinds: readonly string[]): Rule {
   const all = kinds.join(', ')
   return (fields, path, faults) => {
@@ -286,7 +284,7 @@ function typeName(value: unknown): string {
   return typeof value
 }
 
-/** Adds one note. */
+/** Adds a warning, with code `POLICY_NOTE`. */
 export function addNote(notes: Faults, path: Path, message: string): void {
   notes.add(path, message, 'POLICY_NOTE')
 }
