@@ -3,7 +3,7 @@ import type { Flows } from '#functions/door/flows.ts'
 import { createMutate } from '#shared/engine/mutate.ts'
 import { createValidate } from '#shared/engine/validate.ts'
 
-/** Both phases and image reviews, for apps that answer for all of them. What reviews images is loaded with the first review. */
+/** Both phases and image reviews in one app. The image review code is loaded on first use. */
 export const ALL_FLOWS: Flows = {
   mutate: createMutate,
   validate: createValidate,

@@ -12,15 +12,15 @@ import type { Live } from '#shared/engine/facts/types.ts'
 import { createIsolate } from '#shared/engine/isolate.ts'
 import type { Engine } from '#shared/engine/types.ts'
 
-/** Gives the part that talks to registries, when it is first needed. */
+/** Loads the registry client and verifier on first use. */
 export type LiveLoader = () => Promise<{ createLive: typeof createLive }>
 
-/** Loads it as a chunk of its own. */
+/** Loads them as a separate chunk. */
 export const loadLive: LiveLoader = () => import('#functions/platform/live.ts')
 
 /**
- * The app of a deployment on a platform, for the phases of the given flows. What the platform lacks is logged once and reported by
- * whatever needs it; the app itself always comes up, so that there is somebody to deny.
+ * Builds the app for a deployment, a platform and a set of flows. Missing variables are logged once
+ * and fail only the operations that need them. The app always starts, so that it can deny.
  */
 export function compose(
   deployment: Deployment,
@@ -40,7 +40,10 @@ export function compose(
     : followBundles({ deployment, platform, flows, assemble })
 }
 
-/** The apps of one config share all that knows no policies: connections, logins, keys, and events that wait to be sent. */
+/**
+ * Returns an app factory. Its apps share everything that is independent of policies: connections,
+ * logins, keys and queued events.
+ */
 function assembly(config: Config, platform: Platform, live: LiveLoader): Assemble {
   const { now = Date.now, log, hash, maxBodyBytes } = platform
   const kms = kmsFrom(platform)
@@ -48,7 +51,7 @@ function assembly(config: Config, platform: Platform, live: LiveLoader): Assembl
   const events = lazyEvents(config, platform)
   const metrics = platform.metrics === true && config.metrics !== false
   const underWay = new UnderWay()
-  // A deployment may bring keys of its own, and verdicts are kept with what verified them.
+  // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
   const loaded = new WeakMap<Config['kms'], Live>()
   let context: ContextPorts | undefined
   return ({ config, policies, hash: id }, flows) => {
@@ -56,7 +59,7 @@ function assembly(config: Config, platform: Platform, live: LiveLoader): Assembl
       policies,
       live: async () => {
         const { createLive } = await live()
-        // Requests that got here together share the one that was first.
+        // Concurrent requests share the instance that was created first.
         const made = loaded.get(config.kms) ?? createLive(config, platform, kms)
         loaded.set(config.kms, made)
         return made

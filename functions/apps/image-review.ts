@@ -6,8 +6,8 @@ import type { Platform } from '#functions/platform/ports.ts'
 import { compose } from './compose.ts'
 
 /**
- * The image review function: door → engine → answer, for API servers that ask about images with ImagePolicyWebhook. A review has no seal,
- * so that nearly every call talks to a registry, and that part is loaded with it.
+ * The image review function, called by Kubernetes' ImagePolicyWebhook. Image reviews carry no seal,
+ * so nearly every call reaches a registry and the registry client is loaded eagerly.
  */
 export function createImageReviewApp(deployment: Deployment, platform: Platform): App {
   const imageReviews = (options: Parameters<typeof createImageReviews>[0]) => {

@@ -6,8 +6,8 @@ import { createMutate } from '#shared/engine/mutate.ts'
 import { compose } from './compose.ts'
 
 /**
- * The mutate function: door → engine → answer. It always allows; what it gives back pins digests and carries sealed
- * outcomes. Nearly every call talks to a registry, so that part is loaded with it.
+ * The mutate function. It always allows, with a patch that pins digests and adds sealed outcomes.
+ * Nearly every call reaches a registry, so the registry client is loaded eagerly.
  */
 export function createMutateApp(deployment: Deployment, platform: Platform): App {
   return compose(deployment, platform, { mutate: createMutate }, async () => ({ createLive }))

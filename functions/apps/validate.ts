@@ -5,8 +5,8 @@ import { createValidate } from '#shared/engine/validate.ts'
 import { compose } from './compose.ts'
 
 /**
- * The validate function: door → engine → answer. It decides on the final object with what the seal proves; the part
- * that talks to registries is loaded only when a seal does not cover the object.
+ * The validate function. It decides on the final object using the facts in the seal, and loads the
+ * registry client only when the seal does not cover the object.
  */
 export function createValidateApp(deployment: Deployment, platform: Platform): App {
   return compose(deployment, platform, { validate: createValidate })

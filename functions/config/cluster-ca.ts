@@ -7,8 +7,8 @@ import { MAX_CLUSTER_CA_CHARS } from '#shared/limits.ts'
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
- * The config with what stands in the `caFile` of each cluster, so that bundles have it. `read` gives the text of a file. Throws
- * `CONFIG_INVALID` with every file that is not there or holds no certificate.
+ * Inlines each cluster's `api.caFile` into the config, for embedding in function bundles. Throws
+ * `CONFIG_INVALID` listing every file that is missing or has no certificate.
  */
 export async function withAuthorities(
   config: Config,
@@ -17,7 +17,7 @@ export async function withAuthorities(
 ): Promise<Config> {
   const faults: Fault[] = []
   const clusters: ClusterConfig[] = []
-  // One after the other, so that faults are told in the order of the file.
+  // Sequential, so that faults are reported in config order.
   for (const [index, cluster] of config.clusters.entries()) {
     if (cluster.api?.caFile === undefined) {
       clusters.push(cluster)
@@ -36,7 +36,7 @@ export async function withAuthorities(
   throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults })
 }
 
-/** The certificates of a PEM text, and nothing else that stands in it: kubeconfigs of some tools keep keys beside them. */
+/** Extracts only the certificates from PEM. Some tools store private keys alongside them. */
 function certificatesIn(text: string): string {
   if (text.length > MAX_CLUSTER_CA_CHARS) {
     throw invalid(`has more than ${MAX_CLUSTER_CA_CHARS} characters`)

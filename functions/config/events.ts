@@ -4,7 +4,7 @@ import type { ConfigDocument } from './schema/root.ts'
 
 type Entry = ConfigDocument['events']['sinks'][number]
 
-/** What `events` without a fault says. */
+/** Converts the validated `events` section. */
 export function toEvents(events: ConfigDocument['events']): EventsConfig {
   return { ...events, sinks: events.sinks.map(toSink) }
 }
@@ -16,13 +16,13 @@ function toSink({ url = '', bus = '', region, source, format, headers, kind }: E
   return { kind, bus, ...(region !== undefined && { region }), source: source ?? 'countersign' }
 }
 
-/** What an entry of each kind has beside `kind`; the first is required. */
+/** The fields of each sink kind, besides `kind`. The first is required. */
 const FIELDS: Readonly<Record<SinkConfig['kind'], readonly string[]>> = {
   http: ['url', 'format', 'headers'],
   eventbridge: ['bus', 'region', 'source'],
 }
 
-/** Of `events.sinks`, whatever it is: fields that a kind lacks or does not know. */
+/** Checks unvalidated `events.sinks` for missing fields and for fields of another kind. */
 export function sinkFaults(entries: unknown): Fault[] {
   if (!Array.isArray(entries)) return []
   return entries.flatMap((entry: unknown, index) => {

@@ -24,16 +24,16 @@ export function defaultConfig(exists: (file: string) => boolean): string {
   return exists(own) && !exists(usual) ? own : usual
 }
 
-/** The one of the folder this program was started in. */
+/** The default config path for the working directory at start-up. */
 export const DEFAULT_CONFIG = defaultConfig(existsSync)
 
-/** A file as it was read; `file` is the path as the operator knows it. */
+/** A file's contents, with its path as the operator wrote it. */
 export interface TextFile {
   file: string
   text: string
 }
 
-/** A YAML file whose nodes can be found again by path. */
+/** A parsed YAML file that maps paths to source positions. */
 export interface YamlFile extends TextFile {
   document: Document
   /** `file:line:column` of the node at a path such as `clusters[0].name`, or of the closest one above it. */
@@ -73,7 +73,7 @@ export async function readTextIfThere(file: string): Promise<string | undefined>
   }
 }
 
-/** Every policy document file (`.yaml`, `.yml`, `.json`) of a folder and its subfolders, by name; or the one file that was named. */
+/** Reads one file, or all `.yaml`, `.yml` and `.json` files below a folder, sorted by name. */
 export async function readPolicyFiles(where: string): Promise<TextFile[]> {
   try {
     if ((await stat(where)).isFile()) return [await readText(where, 'POLICY_INVALID')]
@@ -88,7 +88,7 @@ export async function readPolicyFiles(where: string): Promise<TextFile[]> {
   }
 }
 
-/** The texts of files of a folder. Throws `POLICY_INVALID` with every one that cannot be read. */
+/** Reads the named files of a folder. Throws `POLICY_INVALID` listing all that are unreadable. */
 async function readAll(folder: string, names: readonly string[]): Promise<TextFile[]> {
   const faults: Fault[] = []
   const files: TextFile[] = []
@@ -96,11 +96,11 @@ async function readAll(folder: string, names: readonly string[]): Promise<TextFi
     const file = path.join(folder, name)
     try {
       const found = await stat(file)
-      // Whoever reads a pipe waits for somebody to write into it.
+      // Reading a FIFO would block until something writes to it.
       if (!found.isFile() && !found.isDirectory()) throw new Error('is no file')
       files.push(await readText(file, 'POLICY_INVALID'))
     } catch (thrown) {
-      // One of ours says what its cause is, and where, once more.
+      // Unwrap our own error, whose message would repeat the path.
       const cause = thrown instanceof AdmissionError ? (thrown.cause ?? thrown) : thrown
       faults.push({ path: file, message: fileReason(cause) })
     }
@@ -110,9 +110,8 @@ async function readAll(folder: string, names: readonly string[]): Promise<TextFi
 }
 
 /**
- * The policies of a folder (or one file), checked with what the config says about KMS, and what their author should
- * know. Throws `POLICY_INVALID` with `file:line:column` and path of every fault when any document has one: a folder
- * loads whole or not at all.
+ * Loads the policies of a folder or file, with their warnings. Loading is all or nothing: throws
+ * `POLICY_INVALID` with the `file:line:column` and path of every fault.
  */
 export async function loadPolicyFolder(
   where: string,
@@ -126,24 +125,24 @@ export async function loadPolicyFolder(
   throw new AdmissionError('POLICY_INVALID', `${where}: ${countedFaults(faults)}`, { faults })
 }
 
-/** How many there are: `1 fault`, `2 faults`. */
+/** `1 fault`, `2 faults`. */
 export function countedFaults({ length }: readonly unknown[]): string {
   return length === 1 ? '1 fault' : `${length} faults`
 }
 
-/** A fault of a policy with its place in one string. */
+/** Converts a policy fault to a Fault whose path is `file:line:column`. */
 export function toFault({ file, line, column, path: where, message }: PolicyFault): Fault {
   const place = line > 0 ? `${file}:${line}:${column}` : file
   return { path: place, message: where === '' ? message : `${where}: ${message}` }
 }
 
-/** A config file with what stands in the files it names. */
+/** A config together with the contents of the files it refers to. */
 export interface ConfigFiles {
   config: Config
-  /** For the paths inside it. */
+  /** The base of relative paths in the config. */
   folder: string
   trust: TrustStore
-  /** What the config says about keys and trusted roots in policies. */
+  /** The options for loading policies under this config. */
   policyOptions: LoadOptions
 }
 
@@ -170,7 +169,8 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
 }
 
 /**
- * What a config file that `readConfig` refuses still says about policies; undefined where it is wrong about what they need, or no YAML.
+ * Salvages the policy settings from a config that `readConfig` rejects. Undefined if the file is
+ * not YAML or those settings are themselves invalid.
  */
 export async function readPolicySettings(
   file: string,
@@ -185,13 +185,13 @@ export async function readPolicySettings(
   }
 }
 
-/** What all of these come to. Throws one error with the faults of every one that has some. */
+/** Like `Promise.all`, but merges the faults of all rejections into one error. */
 async function allOf<T extends readonly unknown[]>(
   work: readonly [...{ [K in keyof T]: Promise<T[K]> }],
 ): Promise<T> {
   const settled = await Promise.allSettled(work)
   const thrown = settled.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []))
-  // Each is what its place in `work` promised.
+  // The results are in the order of `work`.
   if (thrown.length === 0) return (await Promise.all(work)) as unknown as T
   const faults = thrown.flatMap((each) => {
     if (!(each instanceof AdmissionError) || each.faults.length === 0) throw each
@@ -201,7 +201,7 @@ async function allOf<T extends readonly unknown[]>(
   throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults, cause: thrown[0] })
 }
 
-/** The Config of a YAML file as its document stands now. Throws `CONFIG_INVALID` with the place of every fault. */
+/** Validates the document, with any edits. Throws `CONFIG_INVALID` with every fault's position. */
 export function checkConfig(yaml: YamlFile): Config {
   try {
     return parseConfig(yaml.document.toJS())
@@ -210,7 +210,7 @@ export function checkConfig(yaml: YamlFile): Config {
   }
 }
 
-/** The same error with the places of its faults in the file, if it is about them; their paths are paths inside it. */
+/** Adds file positions to an error whose faults are config paths. Other errors pass unchanged. */
 export function located(yaml: YamlFile, thrown: unknown): unknown {
   if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) return thrown
   const faults = thrown.faults.map((fault) => locatedFault(yaml, fault))
@@ -238,7 +238,7 @@ export async function readYaml(file: string): Promise<YamlFile> {
   return { file, text, document, locate: (where) => at(offsetOf(document, where)) }
 }
 
-/** Whoever named no config, and has none, learns how to. */
+/** Adds advice to the error for a missing default config. */
 function withHint(thrown: unknown): unknown {
   if (!(thrown instanceof AdmissionError)) return thrown
   const { code, message, cause } = thrown

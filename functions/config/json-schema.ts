@@ -1,6 +1,6 @@
 import { type Fault, unreachable } from '#shared/errors.ts'
 
-/** The part of JSON Schema 2020-12 that `checkSchema` understands; nothing else may stand in a schema of ours. */
+/** The subset of JSON Schema 2020-12 that `checkSchema` supports. Our schemas use nothing else. */
 export type Schema = TypedSchema | AnyOf
 
 /** A schema of one type. */
@@ -35,7 +35,7 @@ type TypedSchema =
       default?: Readonly<Record<string, never>>
     })
 
-/** Schemas of different types: the one of the value's own type counts. */
+/** Alternatives of different types. The value's type selects one. */
 type AnyOf = Notes & { type?: undefined; anyOf: readonly TypedSchema[]; default?: undefined }
 
 interface Alternative {
@@ -45,7 +45,7 @@ interface Alternative {
 
 interface Notes {
   description?: string
-  /** What editors and `checkSchema` say when pattern or format do not match: the fix, not the rule. */
+  /** Shown by editors and `checkSchema` on a pattern or format mismatch. It states the fix. */
   patternErrorMessage?: string
 }
 
@@ -187,7 +187,7 @@ function checkString(schema: Of<'string'>, value: unknown, path: string, walk: W
     (schema.pattern !== undefined && !new RegExp(schema.pattern, 'u').test(value)) ||
     (schema.format !== undefined && walk.formats[schema.format]?.(value) === false)
   ) {
-    // The value itself stays out: somebody may have pasted a secret where its name belongs.
+    // Omit the value: it may be a secret pasted in place of its variable's name.
     const rule = `does not match ${schema.pattern ?? schema.format}`
     walk.fault(path, schema.patternErrorMessage ?? rule)
   }
@@ -278,7 +278,7 @@ function join(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`
 }
 
-/** What was found, without its content: a secret may stand where something else was expected. */
+/** Describes a value for a message. Strings are not quoted, since they may be secrets. */
 function shown(value: unknown): string {
   if (value === null) return 'nothing'
   if (Array.isArray(value)) return 'a list'
@@ -286,7 +286,7 @@ function shown(value: unknown): string {
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`
 }
 
-/** What stands where a text should, without the value itself: it may be somebody's secret. */
+/** Describes a non-string found in a string field, without the value, which may be a secret. */
 function kindOf(value: unknown): string {
   if (typeof value === 'number') return 'a number: put it in quotes'
   return typeof value === 'boolean' ? 'true or false: put it in quotes' : shown(value)
@@ -298,7 +298,7 @@ function unknownKey(key: string, known: readonly string[]): string {
   return `unknown key; ${fix}`
 }
 
-/** Edits between two words, 3 or more being all the same to the caller. */
+/** Levenshtein distance. Results above 2 are not exact. */
 function distance(a: string, b: string): number {
   if (Math.abs(a.length - b.length) > 2) return 3
   let row = Array.from({ length: b.length + 1 }, (_, index) => index)

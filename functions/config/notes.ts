@@ -1,12 +1,13 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { Fault } from '#shared/errors.ts'
 
-/** What is right in a config and has to be known to whoever builds with it: whom it lets in, and what it lets pass. */
+/**
+ * Warnings about a valid config: clusters that are in audit mode, have expired or share a token.
+ */
 export function configNotes({ clusters }: Config, now: number): Fault[] {
   return [...auditNotes(clusters), ...endNotes(clusters, now), ...tokenNotes(clusters)]
 }
 
-/** What is let in whatever policies say. */
 function auditNotes(clusters: readonly ClusterConfig[]): Fault[] {
   return clusters.flatMap(({ name, mode }, index) => {
     const message = `cluster ${name} is in audit mode: nothing is denied there; what would be is a warning and an audit annotation`
@@ -22,7 +23,7 @@ function endNotes(clusters: readonly ClusterConfig[], now: number): Fault[] {
   })
 }
 
-/** A block that was copied with its token: whoever calls as one cluster could as the other. */
+/** Finds tokens shared between clusters, as after copying a block. Each could pose as the other. */
 function tokenNotes(clusters: readonly ClusterConfig[]): Fault[] {
   const first = new Map<string, { name: string; path: string }>()
   return clusters.flatMap(({ name, tokens }, index) =>

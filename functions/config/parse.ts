@@ -38,7 +38,7 @@ export function parseConfig(input: unknown): Config {
 
 const RFC3339 = /^(\d{4})-(\d{2})-(\d{2})T\d{2}:\d{2}:\d{2}(\.\d+)?(Z|[+-]\d{2}:\d{2})$/
 
-/** `Date` takes the 30th of February for the 2nd of March. */
+/** Also checks the day, because `Date` rolls 30 February over into March. */
 function isTime(text: string): boolean {
   const [, year, month, day] = RFC3339.exec(text)?.map(Number) ?? []
   if (year === undefined || month === undefined || Number.isNaN(Date.parse(text))) return false
@@ -52,7 +52,7 @@ const FORMATS: Formats = {
   'date-time': isTime,
 }
 
-/** What no JSON Schema can say: whether the keys of the config itself can be addressed with these KMS settings. */
+/** Checks that the config's own KMS key references resolve with its `kms` settings. */
 function keyFaults(document: ConfigDocument | null | undefined): Fault[] {
   return [
     ...keyFault('outcomes.key.kms', document?.outcomes?.key?.kms, document),
@@ -79,7 +79,7 @@ function keyFault(
   }
 }
 
-/** Clusters that ask for image reviews need the place of their function. */
+/** A cluster with `imageReview` needs an endpoint for that function. */
 function endpointFaults(document: ConfigDocument | null | undefined): Fault[] {
   // Runs on documents with other faults too, whose parts may be anything.
   const clusters: unknown = document?.clusters
@@ -96,7 +96,7 @@ function endpointFaults(document: ConfigDocument | null | undefined): Fault[] {
   return [...faults.values()]
 }
 
-/** API servers keep answers for more than a second, or not at all (specs/kubernetes-admission.md 9.3). */
+/** The API server rejects an ImagePolicyWebhook cache TTL of exactly one second. */
 function keepingFaults(document: ConfigDocument | null | undefined): Fault[] {
   // Runs on documents with other faults too, whose parts may be anything.
   const clusters: unknown = document?.clusters
@@ -115,7 +115,10 @@ function keepingFaults(document: ConfigDocument | null | undefined): Fault[] {
   )
 }
 
-/** What `x-uniqueKeys` cannot see: no mirror is the public-good one, and a slash at the end makes no other. */
+/**
+ * Finds duplicates that `x-uniqueKeys` misses: an absent mirror means the public-good one, and a
+ * trailing slash is insignificant.
+ */
 function mirrorFaults(document: ConfigDocument | null | undefined): Fault[] {
   const entries: unknown = document?.trust
   if (!Array.isArray(entries)) return []
@@ -131,7 +134,7 @@ function mirrorFaults(document: ConfigDocument | null | undefined): Fault[] {
   })
 }
 
-/** Where clouds give out the credentials of a machine to whoever asks: Kyverno's list of what no policy may ask. */
+/** Cloud metadata services, which hand out the machine's credentials. Kyverno blocks them too. */
 const METADATA_HOST =
   /^(169\.254\.\d+\.\d+|metadata\.google\.internal|\[fd00:ec2::254\]|\[fe80:.*\])(:\d+)?$/
 

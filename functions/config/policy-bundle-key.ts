@@ -5,8 +5,8 @@ import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 
 /**
- * The config with the public key that stands in `policyBundle.key.file`, so that functions have it. `read` gives the text of a file. Throws
- * `CONFIG_INVALID` when it is not there or no key that signatures can be verified with.
+ * Inlines the public key in `policyBundle.key.file` into the config. Throws `CONFIG_INVALID` if the
+ * file is missing or is not a usable verification key.
  */
 export async function withBundleKey(
   config: Config,

@@ -4,7 +4,7 @@ import type { ConfigDocument } from './schema/root.ts'
 
 type Document = NonNullable<ConfigDocument['policyBundle']>
 
-/** What `policyBundle` without a fault says. */
+/** Converts the validated `policyBundle` section. */
 export function toPolicyBundle(document: Document): PolicyBundleConfig {
   const { url, s3, region, endpoint, r2, key, ...rest } = document
   const { kms, file = '' } = key
@@ -34,7 +34,7 @@ function sourceOf({
   }
 }
 
-/** Of `policyBundle`, whatever it is: what no JSON Schema can say. */
+/** Cross-field checks of the unvalidated `policyBundle` section. */
 export function policyBundleFaults(value: unknown): Fault[] {
   const { s3, refreshSeconds, maxAgeSeconds, ...fields }: Record<string, unknown> = {
     ...Object(value),

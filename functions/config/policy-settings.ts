@@ -8,12 +8,12 @@ import { loadTrust, type TrustStore } from './trust/store.ts'
 
 /** What a config says about policies: where they are, and how they are read. */
 export interface PolicySettings {
-  /** Folder with the policies, seen from here. */
+  /** The policy folder, resolved against the config's folder. */
   policies: string
   options: LoadOptions
 }
 
-/** What policies are loaded with under this config, with the trusted roots it names. */
+/** The options for loading policies under this config and its trusted roots. */
 export function policyOptionsOf(config: Config, trust: TrustStore, now: number): LoadOptions {
   const { region, endpoints, vault } = config.kms
   return {
@@ -30,7 +30,7 @@ export function policyOptionsOf(config: Config, trust: TrustStore, now: number):
   }
 }
 
-/** Whatever else is wrong with a config, policies do not ask for more of it than this. */
+/** The only config sections that loading policies depends on. */
 const SECTIONS = [
   'policies',
   'ignoreOtherKinds',
@@ -42,7 +42,7 @@ const SECTIONS = [
   'http',
 ] as const
 
-/** In the place of what policies do not ask for. */
+/** Placeholders for the other required sections. */
 const STAND_IN = {
   endpoint: 'https://endpoint.invalid',
   outcomes: { key: { secrets: [{ id: 'none', env: 'NONE' }] } },
@@ -50,8 +50,8 @@ const STAND_IN = {
 }
 
 /**
- * The settings of a config that has faults, so that those of its policies are told with them; undefined where it is wrong about what policies
- * need, by which they would have faults that are none of theirs.
+ * Extracts the policy settings from an invalid config, so that config and policy faults can be
+ * reported together. Undefined if those settings are invalid, which would cause spurious faults.
  */
 export async function settingsBesideFaults(
   document: unknown,

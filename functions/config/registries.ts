@@ -6,18 +6,18 @@ import type { ConfigDocument } from './schema/root.ts'
 
 type Entry = ConfigDocument['registries']['credentials'][number]
 
-/** What an entry of `registries.credentials` without a fault says. */
+/** Converts a validated entry of `registries.credentials`. */
 export function toSource(entry: Entry): CredentialSource {
   const { provider, ...fields } = entry
   const { host = '', usernameEnv = '', passwordEnv = '', tokenHost, dockerConfigEnv } = fields
-  // `providerFaults` has seen to it that each provider has its fields and no other.
+  // `providerFaults` has checked that the entry has exactly its provider's fields.
   if (provider !== undefined) return { kind: provider, ...fields } as CredentialSource
   if (dockerConfigEnv !== undefined) return { kind: 'docker-config', dockerConfigEnv }
   const basic = { kind: 'basic', host, usernameEnv, passwordEnv } as const
   return tokenHost === undefined ? basic : { ...basic, tokenHost }
 }
 
-/** What an entry of each provider has beside `provider` and `hosts`. */
+/** The required fields of each provider. `provider` and `hosts` are common to all. */
 const FIELDS: Readonly<Record<LoginProvider, readonly string[]>> = {
   amazon: [],
   google: ['serviceAccountKeyEnv'],
@@ -25,7 +25,10 @@ const FIELDS: Readonly<Record<LoginProvider, readonly string[]>> = {
   github: ['tokenEnv'],
 }
 
-/** Of `registries.credentials`, whatever it is: fields that a provider lacks or does not know, and hosts that are none of its registries. */
+/**
+ * Checks unvalidated `registries.credentials` for missing or foreign provider fields, and for hosts
+ * that the provider does not operate.
+ */
 export function providerFaults(entries: unknown): Fault[] {
   if (!Array.isArray(entries)) return []
   return entries.flatMap((entry: unknown, index) => {
@@ -55,7 +58,7 @@ function isProvider(name: string): name is LoginProvider {
   return Object.hasOwn(FIELDS, name)
 }
 
-/** What policies may name of these registries. */
+/** The secrets, providers and plain HTTP hosts that policies may refer to. */
 export function knownRegistries(registries: {
   credentials: readonly CredentialSource[]
   secrets?: readonly SecretSource[]

@@ -4,13 +4,13 @@ import type { KmsKey, KmsPublicKey } from '#shared/ports.ts'
 import type { EventStatus } from '#shared/report/event.ts'
 import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 
-/** `countersign.yaml`, checked. Holds names of secrets only, so that it can be embedded in a bundle. */
+/** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */
 export interface Config {
   policies: string
-  /** Read when policies are loaded, as the one after it. */
+  /** This and `exceptions` are used only when policies are loaded. */
   ignoreOtherKinds?: boolean
   exceptions?: ExceptionOptions
-  /** One place for all functions, or one for each: `endpointsOf` reads it. */
+  /** One base URL for all functions, or one for each. See `endpointsOf`. */
   endpoint: string | { mutate: string; validate: string; imageReview?: string }
   outcomes: {
     key: { kind: 'kms'; key: KmsKey } | { kind: 'secrets'; secrets: readonly SecretName[] }
@@ -23,7 +23,7 @@ export interface Config {
     endpoints: readonly string[]
     verifyRemotely: boolean
     vault?: { address: string; tokenEnv: string; mount: string; namespace?: string }
-    /** In bundles that were built with them; no file has any. */
+    /** Added by `--pin-keys`. Never present in the config file. */
     pinned?: PinnedKeys
   }
   registries: {
@@ -32,17 +32,17 @@ export interface Config {
     credentials: readonly CredentialSource[]
     secrets?: readonly SecretSource[]
   }
-  /** Read when policies are loaded, whose attestors hold what they need of it. */
+  /** Used only when policies are loaded: compiled attestors embed their trusted root. */
   trust?: readonly TrustEntry[]
-  /** Nobody is asked when absent. */
+  /** If absent, revocation is checked only for policies that request it. */
   revocation?: RevocationConfig
-  /** Without it, as no file is, nobody is told. */
+  /** If absent, no events are emitted. A parsed config file always has it. */
   events?: EventsConfig
-  /** Embedded metrics, where the platform has them. */
+  /** Enables CloudWatch embedded metrics on platforms that support them. */
   metrics?: boolean
   /** Policies make no requests when absent. */
   http?: HttpConfig
-  /** Functions have the policies they were built with when absent. */
+  /** If absent, functions use the policies they were built with. */
   policyBundle?: PolicyBundleConfig
   clusters: readonly ClusterConfig[]
 }
@@ -57,31 +57,31 @@ export interface ClusterConfig {
   cidrs?: readonly string[]
   /** Keys of its policies, `name` or `namespace/name`; absent means all. */
   policies?: readonly string[]
-  /** Policy exceptions that count, `namespace/name`; absent means all. */
+  /** The PolicyExceptions that apply, as `namespace/name`. Absent means all. */
   exceptions?: readonly string[]
-  /** Client certificates: of each list that is given, the caller's has to be one. */
+  /** Accepted client certificates. The caller's must be in every list that is given. */
   mtls?: { fingerprints?: readonly string[]; subjects?: readonly string[] }
   /** `audit`: nothing is denied. `enforce` when absent. */
   mode?: 'enforce' | 'audit'
   limits?: { bodyBytes?: number; concurrentReviews?: number }
-  /** `1.31`. */
+  /** The Kubernetes version, such as `1.31`. */
   kubernetes?: string
   timeouts: { mutateSeconds?: number; validateSeconds?: number }
-  /** For `countersign webhooks` alone. */
+  /** Used only by `countersign webhooks`. */
   webhooks?: {
     namespaceSelector?: LabelSelector
     objectSelector?: LabelSelector
     excludeBootstrap?: boolean
-    /** Where this cluster reaches the functions, if not where the others do. */
+    /** Overrides the top-level `endpoint` for this cluster. */
     endpoint?: Config['endpoint']
     /** Relative to the config. */
     caFile?: string
   }
-  /** ImageReviews are answered when present, whatever is in it. */
+  /** Its presence, even if empty, enables image reviews. */
   imageReview?: ImageReviewConfig
-  /** RFC 3339. */
+  /** When the cluster's access expires, RFC 3339. */
   notAfter?: string
-  /** Nothing of the cluster is read when absent. */
+  /** If absent, policies cannot read from the cluster. */
   api?: ClusterApi
 }
 
@@ -97,14 +97,14 @@ export interface TrustEntry {
   mirror?: string
   /** The trusted root, as `countersign trust` writes it. */
   trustedRoot: string
-  /** The TUF root the mirror is trusted by. */
+  /** The initial TUF root of the mirror. */
   root?: string
 }
 
-/** Whether certificates of notary attestors are looked up as revoked where a policy does not say. */
+/** The default revocation checking for notary attestors. */
 export interface RevocationConfig {
   mode: RevocationMode
-  /** Hosts that are asked although they are no public names. */
+  /** OCSP and CRL hosts that may be contacted although they are not public. */
   allow?: readonly string[]
 }
 
@@ -113,27 +113,27 @@ export interface ClusterApi {
   /** `https://host[:port]`. */
   server: string
   tokenEnv: string
-  /** File with the certificates of its authority, relative to the config; public ones count when absent. */
+  /** The API server's CA certificates, relative to the config. Public CAs are trusted if absent. */
   caFile?: string
-  /** What is in that file, once it is read. */
+  /** The contents of `caFile`, once read. */
   ca?: string
 }
 
-/** Whom policies may ask with `http.get` and `http.post`. */
+/** The hosts that policies may call with `http.get` and `http.post`. */
 export interface HttpConfig {
-  /** Hosts that are asked over HTTPS. */
+  /** Hosts allowed over HTTPS. */
   allow: readonly string[]
-  /** Hosts that are asked over plain HTTP. */
+  /** Hosts allowed over plain HTTP. */
   plainHttp: readonly string[]
-  /** Namespaced policies may ask, too. */
+  /** Also allows calls from namespaced policies. */
   namespacedPolicies: boolean
 }
 
 /** How the ImageReviews of a cluster are answered. */
 export interface ImageReviewConfig {
-  /** Keys of the policies that count, of those of the cluster; absent means all of them. */
+  /** Keys of the cluster's policies that apply to image reviews. Absent means all. */
   policies?: readonly string[]
-  /** How long its API server keeps answers. For `countersign webhooks` alone; its own defaults when absent. */
+  /** The API server's cache TTLs, or its defaults if absent. Only for `countersign webhooks`. */
   allowTTLSeconds?: number
   denyTTLSeconds?: number
 }
@@ -147,7 +147,7 @@ export type CredentialSource =
   | ({ kind: 'azure'; tenantEnv: string; clientIdEnv: string; clientSecretEnv: string } & OwnHosts)
   | ({ kind: 'github'; tokenEnv: string } & OwnHosts)
 
-/** The registries a provider is asked for; all of its own when absent. */
+/** Restricts a provider to these registries. Absent means all that it operates. */
 interface OwnHosts {
   hosts?: readonly string[]
 }
@@ -161,26 +161,26 @@ export interface SecretSource {
 
 /** What `countersign build --pin-keys` puts into a config; nobody writes it by hand. */
 export interface PinnedKeys {
-  /** ISO 8601. A key that was disabled since counts until the next build. */
+  /** ISO 8601. A key disabled after this time is still trusted until the next build. */
   fetchedAt: string
   keys: readonly PinnedKey[]
 }
 
-/** The answer of `GetPublicKey` when bundles were built, as JSON. */
+/** A `GetPublicKey` response captured at build time, as JSON. */
 export interface PinnedKey extends KmsKey, Omit<KmsPublicKey, 'spki'> {
   /** SubjectPublicKeyInfo, DER in base64. */
   spki: string
 }
 
-/** What becomes of events. */
+/** Which policy events are emitted, and where to. */
 export interface EventsConfig {
-  /** Whether each is a line of the log. */
+  /** Whether each event is also logged. */
   log: boolean
-  /** Statuses that are told; all when absent. */
+  /** The statuses to emit. Absent means all. */
   include?: readonly EventStatus[]
-  /** Phases that are told; all when absent. */
+  /** The phases to emit. Absent means all. */
   phases?: readonly ReviewPhase[]
-  /** Events of one delivery at most. */
+  /** The maximum number of events per delivery. */
   batch: number
   sinks: readonly SinkConfig[]
 }
@@ -206,15 +206,15 @@ export interface EventBridgeSinkConfig {
   kind: 'eventbridge'
   /** Name or ARN. */
   bus: string
-  /** That of the function when absent. */
+  /** Defaults to the ARN's region, then `kms.region`, then the function's region. */
   region?: string
   source: string
 }
 
-/** Policies that functions fetch, and what they take for them. */
+/** Where functions fetch policy bundles from, and which ones they accept. */
 export interface PolicyBundleConfig {
   source: BundleSource
-  /** Whose signature counts: a reference, or a file relative to the config and, once it is read, what is in it. */
+  /** The trusted key: a KMS reference, or a file relative to the config with its contents. */
   key: { kms: string } | { file: string; pem?: string }
   refreshSeconds: number
   maxAgeSeconds: number

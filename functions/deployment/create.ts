@@ -30,7 +30,7 @@ export async function createDeployment(
   return hashed(config, policies)
 }
 
-/** The Deployment of a config and policies that fit. */
+/** Builds and hashes a Deployment without checking that the config and policies are consistent. */
 export async function hashed(
   config: Config,
   policies: readonly CompiledPolicy[],
@@ -54,7 +54,7 @@ function missing(cluster: ClusterConfig, index: number, names: ReadonlySet<strin
   )
 }
 
-/** An exception that no policy of the folder knows is a slip of the pen: whoever wrote it relies on it. */
+/** Rejects names of exceptions that no policy has: they are typos that the operator relies on. */
 function missingExceptions(
   { exceptions = [] }: ClusterConfig,
   index: number,
@@ -74,7 +74,7 @@ function missingExceptions(
   )
 }
 
-/** What the policies of a cluster need of it, where it has no connection: they would deny everything they are about. */
+/** Rejects policies that read from a cluster without `api`. They would deny all that they match. */
 function unconnected(
   cluster: ClusterConfig,
   index: number,
@@ -102,7 +102,7 @@ function unasked({ http }: Config, policies: readonly CompiledPolicy[]): Fault[]
   })
 }
 
-/** Each place once: what a policy needs its variants need, too. */
+/** Deduplicated by policy and path, because variants repeat the needs of their policy. */
 function needsAmong(policies: readonly CompiledPolicy[], of: OutsideNeed['of']) {
   const found = policies.flatMap((policy) =>
     outsideNeeds(policy)

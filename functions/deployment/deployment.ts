@@ -6,27 +6,27 @@ import type { HashPort } from '#shared/ports.ts'
 import type { AttestorDraft } from '#shared/signature/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
 
-/** What a bundle is built around: the checked config and the checked policies, JSON all the way down. */
+/** What a function bundle embeds: the validated config and the compiled policies, as plain JSON. */
 export interface Deployment {
   config: Config
   policies: readonly CompiledPolicy[]
-  /** SHA-256 hex of both: tells in every log line which deployment decided. */
+  /** SHA-256 hex of both. It identifies the deployment in log lines. */
   hash: string
 }
 
-/** The JSON text that is embedded in bundles. */
+/** The JSON text that is embedded in function bundles. */
 export function formatDeployment({ policies, ...rest }: Deployment): string {
   // JSON by construction; interfaces just have no index signature.
   return stringifyJson({ ...rest, ...packPolicies(policies) } as unknown as JsonValue)
 }
 
-/** Policies as they are written down. Trusted roots, which take seven thousand bytes each, are in it once, and so is what variants share. */
+/** Serialized policies. Trusted roots (7 KB each) and fields shared by variants are stored once. */
 export interface PackedPolicies {
   policies: readonly Partial<CompiledPolicy>[]
   roots: readonly string[]
 }
 
-/** The policies in fewer bytes; `unpackPolicies` gives them back. */
+/** Packs policies for serialization. `unpackPolicies` reverses it. */
 export function packPolicies(policies: readonly CompiledPolicy[]): PackedPolicies {
   const roots: string[] = []
   const placed = policies.map((policy) =>
@@ -45,7 +45,7 @@ export function unpackPolicies({ policies, roots }: PackedPolicies): CompiledPol
   )
 }
 
-/** Variants without what the policy right before them says as well: it is what they were generated from. */
+/** Strips from each variant the fields it shares with its base policy, which precedes it. */
 function withoutShared(policies: readonly CompiledPolicy[]): Partial<CompiledPolicy>[] {
   let base: CompiledPolicy | undefined
   return policies.map((policy) => {
@@ -62,7 +62,7 @@ function withoutShared(policies: readonly CompiledPolicy[]): Partial<CompiledPol
 function withShared(policies: readonly Partial<CompiledPolicy>[]): CompiledPolicy[] {
   let base: CompiledPolicy | undefined
   return policies.map((policy) => {
-    // Whole, or the rest of what stands before it: `withoutShared` wrote it.
+    // `withoutShared` wrote either a whole policy or its difference from the preceding base.
     const whole = (policy.name === undefined ? { ...base, ...policy } : policy) as CompiledPolicy
     if (whole.autogen === undefined) base = whole
     return whole
@@ -74,7 +74,9 @@ function jsonOf(value: unknown): string {
   return stringifyJson(value as JsonValue)
 }
 
-/** The Deployment in a bundle. The text comes from `formatDeployment`, so nothing but its presence is checked. */
+/**
+ * Parses the embedded Deployment. It comes from `formatDeployment`, so only presence is checked.
+ */
 export function parseDeployment(text: string): Deployment {
   // Policies may hold integers beyond 2^53, which only this parser keeps.
   const parsed = parseJson(text) as unknown as Partial<Deployment & { roots: string[] }> | null
@@ -100,19 +102,19 @@ function withRoot<A extends AttestorDraft>(attestor: A, replace: (root: string) 
   return { ...attestor, trust: { ...attestor.trust, root: replace(attestor.trust.root) } }
 }
 
-/** What a cluster may be asked about. */
+/** The policies and exceptions that apply to one cluster. */
 export interface ClusterPolicies {
   /** Keys (`policyKey`). */
   granted: ReadonlySet<string>
-  /** Exceptions that count, absent where all do. */
+  /** The exceptions that apply. Absent means all. */
   exceptions?: ReadonlySet<string>
-  /** Start of the SHA-256 hex of what this cluster's policies and exceptions are: the same wherever they are, whatever else the config says. */
+  /** A SHA-256 hex prefix of these policies and exceptions, independent of other config. */
   policySet: string
-  /** Names that URLs may have, by route. */
+  /** The policy names that webhook URLs may contain, by route. */
   names: Readonly<Record<EngineCall['scope'], ReadonlySet<string>>>
 }
 
-/** The policies that a cluster may be asked about. */
+/** Selects the policies and exceptions that apply to a cluster. */
 export function policiesOf(
   deployment: Pick<Deployment, 'policies'>,
   cluster: Pick<ClusterConfig, 'policies' | 'exceptions'>,
@@ -136,7 +138,7 @@ export function policiesOf(
 
 const POLICY_SET_CHARS = 12
 
-/** Policies are told by their hashes, which cover their exceptions, in any order. */
+/** Hashes the policy hashes, which cover their exceptions, independently of order. */
 function policySetOf(
   policies: readonly CompiledPolicy[],
   { exceptions }: Pick<ClusterConfig, 'exceptions'>,

@@ -1,6 +1,6 @@
 import type { ClusterConfig, Config } from './config.ts'
 
-/** A function that clusters call, as the config names where it is. */
+/** A function's key in the config's `endpoint`. */
 export type EndpointName = 'mutate' | 'validate' | 'imageReview'
 
 /** Where each function is reached: `https://host[:port][/path]` without a slash at the end. */
@@ -11,7 +11,7 @@ export interface Endpoints {
   imageReview?: string
 }
 
-/** The places of an `endpoint`, which is one for all functions or one for each. */
+/** Expands `endpoint`, which may be a single URL, to one URL per function. */
 export function endpointsOf(endpoint: Config['endpoint']): Endpoints {
   if (typeof endpoint === 'string') {
     const url = withoutSlash(endpoint)
@@ -25,7 +25,7 @@ export function endpointsOf(endpoint: Config['endpoint']): Endpoints {
   }
 }
 
-/** The `endpoint` of a cluster: its own, or that of all. */
+/** A cluster's own `endpoint`, or else the top-level one. */
 export function endpointOf(
   { endpoint }: Pick<Config, 'endpoint'>,
   cluster: Pick<ClusterConfig, 'webhooks'> | undefined,

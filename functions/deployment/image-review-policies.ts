@@ -5,7 +5,7 @@ import type { ClusterConfig } from './config.ts'
 
 type Lists = Pick<ClusterConfig, 'policies' | 'exceptions' | 'imageReview'>
 
-/** The cluster as its image reviews see it: with the policies that are in both of its lists. */
+/** A cluster's settings for image reviews: `policies` intersected with `imageReview.policies`. */
 export function reviewedCluster({
   policies,
   exceptions,
@@ -17,8 +17,8 @@ export function reviewedCluster({
 }
 
 /**
- * What keeps image reviews of a cluster from being decided: policies in its list that are not there, and those that need what no ImageReview
- * carries. Nothing for a cluster without image reviews.
+ * Checks that a cluster's image reviews, if enabled, can be decided. Reports listed policies that
+ * do not exist, and policies that need data which an ImageReview does not carry.
  */
 export function imageReviewFaults(
   cluster: ClusterConfig,

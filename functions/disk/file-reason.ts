@@ -1,4 +1,4 @@
-/** What file systems say, in words. */
+/** Messages for file system error codes. */
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'no such file or folder',
   ENOTDIR: 'a part of it is a file',
@@ -19,13 +19,13 @@ const REASONS: Readonly<Record<string, string>> = {
   ERR_INVALID_ARG_VALUE: 'no file can have this name',
 }
 
-/** Why a call of the file system failed, without the path, which messages have already; undefined for what is no fault of a file system. */
+/** The reason for a file system error, without the path. Undefined for other errors. */
 export function knownFileReason(thrown: unknown): string | undefined {
   const { code } = thrown as { code?: unknown }
   return typeof code === 'string' && Object.hasOwn(REASONS, code) ? REASONS[code] : undefined
 }
 
-/** The same, and the message of whatever else it is. */
+/** Like `knownFileReason`, but falls back to the error's message. */
 export function fileReason(thrown: unknown): string {
   const { message } = thrown as { message?: string }
   return knownFileReason(thrown) ?? message ?? String(thrown)

@@ -8,11 +8,11 @@ import { fileReason } from './file-reason.ts'
 export interface NewContent {
   file: string
   content: string | Uint8Array
-  /** That of the file that is there when absent. */
+  /** Defaults to the existing file's mode. */
   mode?: number
 }
 
-/** A file as it will be, written down beside its place. */
+/** A temporary file and the destination it will be renamed to. */
 interface Scratch {
   from: string
   to: string
@@ -21,8 +21,9 @@ interface Scratch {
 const FILE_MODE = 0o644
 
 /**
- * Writes files with their folders, each in one step: whoever reads one meanwhile sees the old one or the new one. None takes its place
- * before all could be written down beside theirs. Links stay links. `folderMode` is that of folders that have to be made. Throws `CONFIG_INVALID` with the file that cannot be written.
+ * Writes files, each atomically, and creates missing folders with `folderMode`. No file is replaced
+ * until all have been staged. Symlinks are preserved. Throws `CONFIG_INVALID` naming the file that
+ * cannot be written.
  */
 export async function writeWhole(
   files: readonly NewContent[],
@@ -56,42 +57,42 @@ export async function writeWhole(
   }
 }
 
-/** The uppermost folder that has to be made for this one to be there, in a list; an empty one when it is. */
+/** The topmost missing folder on this path, as a list of one. Empty if the folder exists. */
 export async function missingFolders(folder: string): Promise<string[]> {
   let missing: string[] = []
   for (let at = path.resolve(folder); !(await isThere(at)); at = path.dirname(at)) missing = [at]
   return missing
 }
 
-/** Makes a folder with those it is in, unless it is there. */
+/** Creates a folder and its parents if they are missing. */
 export async function makeFolder(folder: string, mode?: number): Promise<void> {
-  // Node tries for ever where a folder that is there takes no other, as that of processes.
+  // Node's recursive mkdir loops forever below a folder that accepts no children, such as /proc.
   for (const first of await missingFolders(folder)) await mkdir(first, { mode })
   await mkdir(folder, { recursive: true, mode })
 }
 
-/** Removes files, and folders with all in them, as far as that goes: it is for what a failed command has begun. */
+/** Removes files and folders recursively, ignoring errors. Cleans up after a failed command. */
 export async function removeAll(paths: readonly string[]): Promise<void> {
   await Promise.all(
-    // What failed is told already.
+    // The original failure is the one to report.
     paths.map((each) => rm(each, { recursive: true, force: true }).catch(() => undefined)),
   )
 }
 
-/** True for whatever has this name, a link that leads nowhere included. */
+/** True if the path exists, even as a dangling symlink. */
 export async function isThere(file: string): Promise<boolean> {
   try {
     await lstat(file)
     return true
   } catch {
-    // Whatever else is wrong with it, writing says so.
+    // Any other error will surface when writing.
     return false
   }
 }
 
 const BYTE_ORDER_MARK = '\uFEFF'
 
-/** Replaces the text of a file in one step; a byte order mark stays, which whoever read the text never saw. */
+/** Replaces a file's text atomically. Preserves a byte order mark, which `readText` strips. */
 export async function replaceText(file: string, text: string): Promise<void> {
   const old = await readFile(file, 'utf8')
   const mark = old.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : ''

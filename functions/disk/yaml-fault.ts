@@ -1,12 +1,12 @@
 import { type Document, isAlias, visit, type YAMLParseError } from 'yaml'
 
-/** What is wrong with a text as YAML, and where: an offset in it. */
+/** A YAML syntax error and its offset. */
 export interface YamlSyntaxFault {
   offset: number
   message: string
 }
 
-/** Mistakes whose texts are for programmers, in words for whoever wrote the file. */
+/** Replacements for parser messages that are written for programmers. */
 const FIXES: { readonly [Code in YAMLParseError['code']]?: string } = {
   DUPLICATE_KEY: 'this key stands here twice: keep one',
   MULTIPLE_DOCS: 'a second document begins here: a config is one',

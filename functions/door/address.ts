@@ -1,6 +1,6 @@
 import type { Bytes } from '#shared/bytes.ts'
 
-/** An IP range: the network's address bytes (4 or 16) and how many leading bits count. */
+/** An IP range: the network address (4 or 16 bytes) and the prefix length. */
 export interface AddressRange {
   network: Bytes
   bits: number
@@ -17,14 +17,14 @@ export function parseAddress(text: string): Bytes | undefined {
   return mapped ? bytes?.slice(12) : bytes
 }
 
-/** The range of a CIDR, or undefined when it is none or has host bits set. */
+/** Parses a CIDR. Undefined if it is malformed or has host bits set. */
 export function parseRange(text: string): AddressRange | undefined {
   const [address = '', length = '', ...more] = text.split('/')
   const network = parseAddress(address)
   if (network === undefined || more.length > 0 || !/^(0|[1-9]\d{0,2})$/.test(length))
     return undefined
   const given = Number(length)
-  // A mapped network counts its bits from the 96th on.
+  // The prefix length of an IPv4-mapped network includes the 96 mapping bits.
   const bits = address.includes(':') && network.length === 4 ? given - 96 : given
   if (bits < 0 || bits > network.length * 8) return undefined
   const range = { network, bits }

@@ -33,11 +33,11 @@ export interface Transport {
   remainingMs?: (() => number) | undefined
   /** The body where the adapter has it already; otherwise it is read from the Request. */
   body?: string | Bytes | undefined
-  /** Milliseconds that the request has waited before it came here. */
+  /** Time already spent before the request reached this app. */
   waitedMs?: number | undefined
   /** Set where no valid policies are at hand: the review fails with this error, unevaluated. */
   refused?: AdmissionError | undefined
-  /** Takes what goes on after the answer; without it that goes on by itself. */
+  /** Registers background work with the runtime. If absent, the work runs detached. */
   afterAnswer?: AfterAnswer | undefined
 }
 
@@ -45,18 +45,18 @@ export interface AppOptions {
   deployment: Deployment
   /** The flows this app answers for; a route exists for each of them. */
   engine: Partial<Engine>
-  /** Loads what answers ImageReviews; without it there is no route for them. */
+  /** Loads the image review handler. Without it the app has no such route. */
   imageReviews?: (() => Promise<ImageReviews>) | undefined
   maxBodyBytes: number
   /** Epoch milliseconds. */
   now: () => number
   log: LogPort
   hash: HashPort
-  /** Told of every answered review. */
+  /** Called for every answered review. */
   events?: TellEvents | undefined
-  /** Reviews under way, where other apps count theirs with them. */
+  /** The in-flight counter, when it is shared with other apps. */
   underWay?: UnderWay
-  /** Decisions carry embedded metrics. */
+  /** Adds embedded metrics to decision log records. */
   metrics?: boolean
   /** The platform's timer when absent. */
   schedule?: Schedule
@@ -65,7 +65,7 @@ export interface AppOptions {
 export type App = Hono<{ Bindings: Transport }>
 type AppContext = Context<{ Bindings: Transport }>
 type Scope = EngineCall['scope']
-/** What a path is for, and what answers there. */
+/** A route's phase and its handler. */
 type Route =
   | { phase: Phase; scope: Scope; flow: Flow }
   | { phase: 'image-review'; load: () => Promise<ImageReviews> }
@@ -81,9 +81,9 @@ export interface ImageReviews {
 type AnsweredCall = Call & Partial<Pick<ReviewCall, 'scope' | 'policies'>>
 
 /**
- * The HTTP side of all functions: tenants, limits, deadline, one log line per call. Routes are `/livez`, `/readyz` and, under
- * `/v1/<cluster>/<token>`, `/<ivpol|nivpol>/<phase>/<policy>…` and `/image-review`. Whatever a caller gets wrong about who it is
- * or where it goes is answered by the same empty 404.
+ * The HTTP side of all functions: tenants, limits, deadline, one log line per call. Routes are
+ * `/livez`, `/readyz` and, under `/v1/<cluster>/<token>`, `/<ivpol|nivpol>/<phase>/<policy>…` and
+ * `/image-review`. Failed authentication and unknown paths get the same empty 404.
  */
 export function createApp(options: AppOptions): App {
   const app: App = new Hono()
@@ -110,7 +110,7 @@ export function createApp(options: AppOptions): App {
   return app
 }
 
-/** Answers a fault of our own with 500, and says in the log what it is. */
+/** An error handler that logs an internal fault and responds with 500. */
 export function loggedFault(log: LogPort): (thrown: unknown) => Response {
   return (thrown) => {
     const { code, message } = toAdmissionError(thrown, 'answering')
@@ -126,7 +126,7 @@ function notFound(): Response {
   return new Response(null, { status: 404 })
 }
 
-/** When a call came and was answered, epoch milliseconds, how long it had, and its trace. */
+/** A call's start and end in epoch milliseconds, its time budget, and its trace id. */
 interface Course {
   started: number
   ended: number
@@ -134,7 +134,7 @@ interface Course {
   trace: string | undefined
 }
 
-/** Answers calls of one app. Holds nothing about any single call. */
+/** Handles the review routes of one app. Holds no per-call state. */
 class Desk {
   readonly #options: AppOptions
   readonly #authenticate: ReturnType<typeof createAuthenticator>
@@ -289,7 +289,7 @@ class Desk {
   }
 }
 
-/** Why a review that is one too many is denied in the validate phase, and left as it is in the mutate phase. */
+/** The error for a review over the concurrency limit. Validate denies it; mutate sends no patch. */
 function tooMany({ name }: ClusterConfig): AdmissionError {
   return new AdmissionError(
     'TOO_MANY_REVIEWS',

@@ -4,7 +4,7 @@ import { type Bytes, equal, fromHex, utf8 } from '#shared/bytes.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type AddressRange, inRange, parseAddress, parseRange } from './address.ts'
 
-/** What a caller shows of itself. */
+/** The credentials that a caller presents. */
 export interface Credentials {
   cluster: string
   token: string
@@ -12,23 +12,23 @@ export interface Credentials {
   authorization?: string | undefined
   /** Source address as the adapter saw it; never from a header that callers can write. */
   address?: string | undefined
-  /** Reads the client certificate, if the front door has checked one. */
+  /** Reads the client certificate, if the TLS terminator has verified one. */
   certificate?: (() => ClientCertificate | undefined) | undefined
 }
 
-/** Why somebody was not let in, for the log only: the caller always gets the same empty 404. */
+/** Why authentication failed. For the log only: the caller always gets the same empty 404. */
 export type AuthFailure = 'cluster' | 'token' | 'bearer' | 'address' | 'certificate' | 'expired'
 
 export type Authentication =
   | { status: 'granted'; cluster: ClusterConfig }
   | { status: 'refused'; refusal: AuthFailure; cluster?: string }
 
-/** Lets callers in or not. */
+/** Identifies the calling cluster, or refuses the caller. */
 export type Authenticator = (credentials: Credentials) => Promise<Authentication>
 
-/** Every list of hashes is compared at this length, so that time tells nothing about what is configured. */
+/** Hash lists are padded to this length, so that timing does not reveal how many are configured. */
 const SLOTS = 2
-/** No text is known to have this hash. */
+/** Padding: a hash with no known preimage. */
 const NOBODY = new Uint8Array(32)
 
 interface Tenant {
@@ -40,8 +40,9 @@ interface Tenant {
 }
 
 /**
- * An Authenticator for these clusters. All requirements are checked for every caller, and tokens are compared by their
- * hashes in constant time, for an unknown cluster against dummies: time does not tell one refusal from another.
+ * An Authenticator for these clusters. All requirements are checked for every caller, and tokens
+ * are compared by their hashes in constant time, for an unknown cluster against dummies: timing
+ * does not reveal why a caller was refused.
  */
 export function createAuthenticator(
   clusters: readonly ClusterConfig[],
@@ -53,10 +54,10 @@ export function createAuthenticator(
     const tenant = tenants.get(cluster)
     const bearer = /^bearer +(\S+) *$/i.exec(authorization ?? '')?.[1] ?? ''
     const hasToken = isAmong(hash.sha256(utf8(token)), tenant?.tokens ?? [])
-    // Most callers send none, and hashing nothing would tell nobody anything.
+    // Most callers send no bearer token, and skipping the hash then leaks nothing.
     const hasBearer = bearer !== '' && isAmong(hash.sha256(utf8(bearer)), tenant?.bearer ?? [])
     if (tenant === undefined) return { status: 'refused', refusal: 'cluster' }
-    // Reading a certificate takes time, which only those who know a token may see.
+    // Parsing a certificate takes observable time, so do it only for callers with a valid token.
     const isCertified = !hasToken || isKnown(tenant.config.mtls, certificate)
     const refusal = firstRefusal([
       ['token', hasToken],

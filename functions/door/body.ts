@@ -1,22 +1,24 @@
 import { type Bytes, concat, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 
-/** A request body: its text, or why there is none, with its beginning where that is known. */
+/** A request body's text, or the error and whatever was read of its beginning. */
 export type Body =
   | { status: 'text'; text: string }
   | { status: 'refused'; error: AdmissionError; head: string }
 
-/** Past the limit, this many times the limit is still read and thrown away, so that the caller gets to read the answer. */
+/**
+ * An oversized body is drained up to this multiple of the limit, so the caller gets the response.
+ */
 const DRAIN_FACTOR = 4
-/** Enough to find the uid in, bytes. */
+/** Enough of a body to contain the uid. */
 const HEAD_BYTES = 1024
 
-/** The text of a body given as text or bytes, at most `maxBytes` long. */
+/** Checks the size of a buffered body and decodes it. */
 export function checkBody(body: string | Bytes, maxBytes: number): Body {
   if (typeof body !== 'string') {
     return body.length > maxBytes ? tooLarge(body, maxBytes) : decode(body)
   }
-  // A UTF-16 unit takes one to three bytes, so most texts need not be measured.
+  // A UTF-16 unit takes one to three bytes, so most strings need not be measured.
   const fits = body.length * 3 <= maxBytes || new TextEncoder().encode(body).length <= maxBytes
   return fits ? { status: 'text', text: body } : tooLarge(body.slice(0, HEAD_BYTES), maxBytes)
 }
@@ -73,7 +75,7 @@ function tooLarge(head: string | Bytes, maxBytes: number): Body {
   return { status: 'refused', error, head: typeof head === 'string' ? head : headOf(head) }
 }
 
-/** The beginning as text, whatever its bytes are. */
+/** Decodes the beginning of a body, tolerating invalid UTF-8. */
 function headOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes.subarray(0, HEAD_BYTES))
 }

@@ -7,7 +7,7 @@ import {
   TIMEOUT_ROUNDING_MS,
 } from '#shared/limits.ts'
 
-/** Runs work after so many milliseconds; gives back what cancels it. The platform's timer, or a test's. */
+/** Runs `work` after a delay and returns a function that cancels it. Tests supply their own. */
 export type Schedule = (work: () => void, ms: number) => () => void
 
 /** The platform's timer as a Schedule. */
@@ -39,18 +39,18 @@ export function parseDuration(text: string): number | undefined {
 }
 
 /**
- * Milliseconds from now until the answer must be under way (`specs/serverless.md` 1). The API server rounds what is left
- * of its own timeout up to whole seconds, so unless `timeout` is exactly what the webhook is configured with, up to a
- * second of it may not exist. Without a usable `timeout` the configured one counts, or the API server's default.
+ * The time until the response must be sent. The API server rounds its remaining timeout up to whole
+ * seconds, so up to a second of `timeout` may not exist unless it equals the configured value.
+ * Without a usable `timeout`, the configured value or the API server's default applies.
  */
 export function timeLeftMs(input: {
-  /** `?timeout=` as it came. */
+  /** The raw `?timeout=` parameter. */
   timeout?: string | undefined
   /** `timeoutSeconds` of this webhook in this cluster, from the config. */
   configuredSeconds?: number | undefined
-  /** What the platform still grants this invocation. */
+  /** The invocation's remaining time on the platform. */
   remainingMs?: number | undefined
-  /** What of the time is gone already, milliseconds. */
+  /** Time already spent. */
   waitedMs?: number | undefined
 }): number {
   const configuredMs = (input.configuredSeconds ?? DEFAULT_TIMEOUT_SECONDS) * 1000
@@ -62,19 +62,19 @@ export function timeLeftMs(input: {
   return Math.max(Math.floor(ms), MIN_DEADLINE_MS)
 }
 
-/** One request's time. */
+/** The time budget of one request. */
 export interface Deadline {
-  /** Aborted when the time is up: work under way should come to its answer. */
+  /** Aborted when time is up. Work in progress should then return what it has. */
   signal: AbortSignal
-  /** All of it, milliseconds. */
+  /** The total budget. */
   timeMs: number
-  /** The work's result, or `late()` when it has none shortly after the signal. */
+  /** The work's result, or `late()` if it is still pending a grace period after the signal. */
   race<T>(work: Promise<T>, late: () => T): Promise<T>
-  /** Stops the clock. */
+  /** Cancels the timers. */
   stop(): void
 }
 
-/** A Deadline that ends in so many milliseconds. */
+/** Starts a Deadline that expires after `ms`. */
 export function startDeadline(ms: number, timer: Schedule = schedule): Deadline {
   const controller = new AbortController()
   const cancels: (() => void)[] = []
@@ -86,7 +86,7 @@ export function startDeadline(ms: number, timer: Schedule = schedule): Deadline 
     signal: controller.signal,
     timeMs: ms,
     race: (work, answer) => {
-      // Work that loses may still fail later; nobody is left to hear it.
+      // Work that loses the race may still reject, with no caller left to handle it.
       work.catch(() => undefined)
       return Promise.race([work, late.then(answer)])
     },

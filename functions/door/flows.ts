@@ -5,10 +5,10 @@ import type { Engine } from '#shared/engine/types.ts'
 import type { App, ImageReviews } from './app.ts'
 import type { ImageReviewOptions } from './image-review.ts'
 
-/** What makes the flow of each phase an app answers for. One that is not named here is in no bundle of that app. */
+/** Factories for the flows that an app serves. An omitted flow stays out of its function bundle. */
 export type Flows = { [P in Phase]?: (isolate: Isolate) => Engine[P] } & {
   imageReviews?: (options: ImageReviewOptions) => () => Promise<ImageReviews>
 }
 
-/** Makes the app of a deployment, with what it shares with every other one that was made here. */
+/** Builds the app for a deployment. Apps from the same factory share policy-independent state. */
 export type Assemble = (deployment: Deployment, flows: Flows) => App

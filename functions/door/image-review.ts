@@ -18,7 +18,6 @@ import type { ImageReviews } from './app.ts'
 import type { Body } from './body.ts'
 import { type Call, late, type ReviewAnswer, refusal, ruled } from './review.ts'
 
-/** What answers ImageReviews is made of. */
 export interface ImageReviewOptions {
   deployment: Deployment
   isolate: Isolate
@@ -43,18 +42,19 @@ export function createImageReviews({
   }
 }
 
-/** Without the names of policies: the path of reviews has none. */
+/** Omits `names`, because image review URLs do not list policies. */
 function grantedTo(cluster: ClusterConfig, deployment: Deployment, hash: HashPort) {
   const { names: _, ...granted } = policiesOf(deployment, reviewedCluster(cluster), hash)
   return granted
 }
 
 /**
- * The answer to one ImageReview: HTTP 200 whatever happened, because the API server hands anything else to `defaultAllow`, which may let every
- * image in. So what cannot be read, what is too large and what came too late is a denial. Never throws.
+ * Answers one ImageReview, always with HTTP 200: on any other status the API server applies
+ * `defaultAllow`, which may admit every image. Malformed, oversized and timed-out reviews are
+ * therefore denials. Never throws.
  */
 async function answerImageReview(decide: DecideImageReview, call: Call): Promise<ReviewAnswer> {
-  // The API server names no review; this is what logs and events know it by.
+  // An ImageReview has no uid, so generate one for logs and events.
   const uid = crypto.randomUUID()
   const { request, reached, error } = await reach(decide, call, uid)
   const decision = ruled(reached, { policySet: call.policySet, mode: call.mode })
@@ -64,7 +64,7 @@ async function answerImageReview(decide: DecideImageReview, call: Call): Promise
 }
 
 interface Reached {
-  /** The Pod that stands for the review, where that could be read. */
+  /** The synthetic Pod request, if the review could be parsed. */
   request?: AdmissionRequest
   reached: EngineDecision
   error?: AdmissionError
@@ -94,7 +94,7 @@ async function reach(
   }
 }
 
-/** Throws AdmissionError for what is no ImageReview. */
+/** Throws AdmissionError unless the body is an ImageReview. */
 function readReview(body: Body): ImageReview {
   if (body.status === 'text') return parseImageReview(parseJson(body.text))
   const { error } = body

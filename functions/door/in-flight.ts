@@ -1,18 +1,19 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 
-/** A review under way, by nothing but when it is over at the latest, epoch milliseconds. */
+/** An in-flight review. `endsAt` is its deadline in epoch milliseconds. */
 interface Review {
   endsAt: number
 }
 
 /**
- * Counts the reviews under way of each cluster with a limit, and holds nothing else of any. Where a caller hangs up, a platform may give
- * its request up without a word, so that what has to be over by now is taken for it.
+ * Counts in-flight reviews for clusters with a concurrency limit, and holds no request data. A
+ * platform may drop a request silently when the caller disconnects, so reviews past their deadline
+ * are treated as finished.
  */
 export class UnderWay {
   readonly #reviews = new Map<ClusterConfig, Set<Review>>()
 
-  /** Counts a review; the function it gives ends that. Undefined when there are as many as the cluster's limit allows. */
+  /** Takes a slot and returns its release function. Undefined if the cluster is at its limit. */
   enter(cluster: ClusterConfig, now: number, endsAt: number): (() => void) | undefined {
     const most = cluster.limits?.concurrentReviews
     if (most === undefined) return () => undefined

@@ -37,12 +37,15 @@ export function decisionRecord(
     message: decision?.status?.message,
     warnings: decision?.warnings.length || undefined,
     ...decision?.record,
-    // The full text stays here even where the answer says less.
+    // The log gets the full message even if the response hides it.
     ...(error && { error: { code: error.code, message: error.message } }),
   }
 }
 
-/** Why a request is denied, or would be outside audit mode: policies say no, or something stood in the way of telling, which is what alarms are about. */
+/**
+ * Why a request is denied, or would be outside audit mode: a policy rejected it, or verification
+ * was inconclusive. Alarms watch the latter.
+ */
 function causeOf(
   { status, audited }: EngineDecision,
   isFault: boolean,
@@ -59,7 +62,7 @@ function nameOf(group: string, version: string, kind: string): string {
   return group === '' ? `${version}/${kind}` : `${group}/${version}/${kind}`
 }
 
-/** Undefined where nobody is told of who asks. */
+/** Undefined for image reviews, which do not identify the user. */
 function userHash(
   { cluster, phase }: Pick<Call, 'cluster' | 'phase'>,
   username = '',
@@ -69,7 +72,7 @@ function userHash(
   return toHex(hash.sha256(utf8(`${cluster}\n${username}`))).slice(0, 16)
 }
 
-/** A LogPort that writes one JSON line per record. What JSON cannot hold is written as text, never thrown over. */
+/** A LogPort that writes one JSON line per record. Bigints are written as strings. */
 export function jsonLog(write: (line: string) => void): LogPort {
   return (record) => {
     write(

@@ -1,16 +1,16 @@
 import type { LogPort } from '#shared/ports.ts'
 import type { ReviewAnswer } from './review.ts'
 
-/** CloudWatch's namespace of the metrics, unless they are of a stage. */
+/** The CloudWatch namespace. `stagedLog` appends the stage, if there is one. */
 export const METRICS_NAMESPACE = 'Countersign'
 
-/** Names the stage of a deployment, in the environment of its functions. */
+/** The environment variable that holds the deployment's stage. */
 export const STAGE_VARIABLE = 'COUNTERSIGN_STAGE'
 
-/** Members of a decision's log record that tell what its metrics count; only `calls` and `seal` are read. */
+/** The inputs of the metrics. Only `calls` and `seal` of the decision's record are read. */
 type Measured = Pick<ReviewAnswer, 'decision' | 'error'>
 
-/** The same for every record but for its time: names of members of the record, which have to stand at its top. */
+/** The metric directive. Its names refer to top-level fields of the log record. */
 const DEFINITION = [
   {
     Namespace: METRICS_NAMESPACE,
@@ -27,8 +27,8 @@ const DEFINITION = [
 ]
 
 /**
- * What makes the log record of a decision carry metrics in CloudWatch's embedded metric format, by cluster, phase and verdict. It is part of
- * that line: a line of its own would be written, billed and kept a second time, and would repeat all dimensions.
+ * The fields that add metrics, in CloudWatch's embedded metric format, to a decision's log record.
+ * A separate line would repeat the dimensions and be billed and stored again.
  *
  * @param time epoch milliseconds
  */
@@ -50,14 +50,14 @@ export function embeddedMetrics(
 }
 
 /**
- * The log with the metrics of its records in a namespace of the stage: those of two stages in one account are not to be counted together,
- * nor to raise each other's alarms. The same log when there is no stage.
+ * Wraps a log so that its metrics use a per-stage namespace, which keeps the metrics and alarms of
+ * stages in one account apart. Returns `log` itself if there is no stage.
  */
 export function stagedLog(log: LogPort, stage: unknown): LogPort {
   if (typeof stage !== 'string' || stage === '') return log
   const Namespace = `${METRICS_NAMESPACE}/${stage}`
   return (record) => {
-    // Records have it from definitions such as the one above, or not at all.
+    // `_aws` is either absent or built from a directive like `DEFINITION`.
     const embedded = record._aws as { CloudWatchMetrics: readonly object[] } | undefined
     if (embedded === undefined) return log(record)
     const CloudWatchMetrics = embedded.CloudWatchMetrics.map((each) => ({ ...each, Namespace }))

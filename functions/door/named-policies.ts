@@ -1,6 +1,7 @@
 /**
- * The policy names of `/v1/<cluster>/<token>/<scope>/<phase>/<policy>…`; empty segments are none (`specs/image-validating-policy.md` 6). A
- * path without any name means every policy; upstream, a slash at its end would mean none of them and admit everything.
+ * The policy names in `/v1/<cluster>/<token>/<scope>/<phase>/<policy>…`, ignoring empty segments. A
+ * path without names selects every policy. In Kyverno a trailing slash would select none and admit
+ * everything.
  */
 export function namedPolicies(path: string): string[] {
   return path

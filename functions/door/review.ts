@@ -14,15 +14,17 @@ import { admitInAuditMode } from '#shared/policy/decide.ts'
 import type { Body } from './body.ts'
 import type { Deadline } from './deadline.ts'
 
-/** Audit annotation of every answer: start of the hash of the policies and exceptions that it rests on. */
+/**
+ * The audit annotation on every response: a hash prefix of the policies and exceptions in force.
+ */
 export const AUDIT_POLICY_SET = 'image-policy-set'
 /** Audit annotation of an answer to a URL that names a policy which the cluster does not have. */
 export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
 
-/** What decides about a request in one phase. */
+/** The engine's entry point for one phase. */
 export type Flow = Engine[Phase]
 
-/** One call to answer: whose, and the body as it was read. */
+/** An authenticated call with its body. */
 export interface Call extends Omit<EngineCall, 'signal' | 'scope' | 'policies'> {
   phase: ReviewPhase
   body: Body
@@ -35,14 +37,14 @@ export interface Call extends Omit<EngineCall, 'signal' | 'scope' | 'policies'> 
   refused: AdmissionError | undefined
 }
 
-/** One call of a webhook, and about which policies. */
+/** A webhook call, with the policies that its URL names. */
 export interface ReviewCall extends Call, Pick<EngineCall, 'scope' | 'policies'> {
   phase: Phase
-  /** Names that this cluster's URLs of this scope may have. */
+  /** The policy names that are valid for this cluster and scope. */
   known: ReadonlySet<string>
 }
 
-/** What goes back, and what is known about the call for the log. */
+/** The response, plus details of the call for the log. */
 export interface ReviewAnswer {
   /** 200 for every review that is answered, allowed or denied: the API server reads no other. */
   httpStatus: 200 | 400 | 413 | 415
@@ -54,9 +56,9 @@ export interface ReviewAnswer {
 }
 
 /**
- * The answer to one AdmissionReview. Never throws. What cannot be read is denied as long as its uid can be found, and answered
- * with 400, 413 or 415 and a text otherwise; what goes wrong outside any policy denies in the validate phase and leaves the
- * object as it is in the mutate phase, where nothing is decided.
+ * Answers one AdmissionReview. Never throws. A malformed review is denied if its uid can be found,
+ * and otherwise gets a plain-text 400, 413 or 415. An error outside any policy denies in the
+ * validate phase, and leaves the object unchanged in the mutate phase.
  */
 export async function answerReview(flow: Flow, call: ReviewCall): Promise<ReviewAnswer> {
   const read = readReview(call.body)
@@ -96,8 +98,8 @@ function readReview(body: Body): ReadReview {
 }
 
 /**
- * The decision, unless the URL has names that no policy of this cluster has: who registered it relies on them, so in the validate phase
- * nothing gets in. Upstream takes such names for nothing at all and admits (specs/image-validating-policy.md 6).
+ * Warns if the URL names policies that the cluster does not have, and denies in the validate phase,
+ * because the operator relies on them. Kyverno ignores such names and admits.
  */
 function withUnknownNames(
   decision: EngineDecision,
@@ -139,7 +141,7 @@ async function decide(
   }
   try {
     if (refused !== undefined) throw refused
-    // A flow that throws at once must not throw past the catch below.
+    // Turns a synchronous throw into a rejection.
     const work = (async () => flow(request, call))()
     return { decision: await deadline.race(work, late) }
   } catch (thrown) {
@@ -148,12 +150,12 @@ async function decide(
   }
 }
 
-/** Ends a call whose time is up. */
+/** Throws `DEADLINE_EXCEEDED`. */
 export function late(): never {
   throw new AdmissionError('DEADLINE_EXCEEDED', 'no verdict within the time the API server gave')
 }
 
-/** Nothing about the object is known, so it does not get in. The message of an internal fault stays in the log. */
+/** Denies an object that could not be checked. An internal fault's message is only logged. */
 export function refusal(error: AdmissionError): Decision {
   return errorDecision(publicFault(error))
 }
@@ -167,7 +169,7 @@ function unchanged(error: AdmissionError): Decision {
   })
 }
 
-/** The decision as the mode of the cluster has it, with what it rests on. */
+/** Applies the cluster's audit mode and adds the policy set annotation. */
 export function ruled(
   reached: EngineDecision,
   { policySet, mode }: { policySet: string; mode: Call['mode'] | undefined },
@@ -184,7 +186,7 @@ function reviewAnswer(
   about: { request?: AdmissionRequest; error?: AdmissionError },
 ): ReviewAnswer {
   const decision = ruled(reached, { policySet, mode })
-  // A ReviewAnswer of toReview is JSON by construction; interfaces just have no index signature.
+  // The result of toReview is JSON by construction; interfaces just have no index signature.
   const review = toReview(uid, decision, phase) as unknown as JsonValue
   return { httpStatus: 200, text: stringifyJson(review), decision, ...about }
 }

@@ -1,4 +1,4 @@
-/** The deployment of a bundle, put in by `countersign build`. */
+/** The deployment that `countersign build` embeds in a function bundle. */
 declare module 'countersign:deployment' {
   /** Text of `formatDeployment`. */
   export const text: string

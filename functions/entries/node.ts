@@ -8,11 +8,11 @@ import { readCertificate } from '#functions/platform/certificate-node.ts'
 
 export interface NodeServerOptions {
   app: App
-  /** PEM. Plain HTTP without: API servers do not speak it, a proxy in front might. */
+  /** PEM. If absent the server speaks plain HTTP, and API servers need a TLS proxy in front. */
   tls?: {
     key: string
     cert: string
-    /** PEM authorities of client certificates. Callers are asked for one, and let in without: which cluster wants one, the config says. */
+    /** PEM CAs for client certificates. They are optional in TLS and enforced per cluster. */
     clientCa?: string
   }
   /** Every interface when absent. */
@@ -24,22 +24,22 @@ export interface NodeServerOptions {
 export interface NodeServer {
   /** Port it listens on. */
   port: number
-  /** Stops taking connections and resolves when answers under way are out. */
+  /** Stops accepting connections and resolves once in-flight responses are sent. */
   close(): Promise<void>
 }
 
 /** Go's HTTP client drops idle connections after 90 s; closing earlier would race with its next request. Milliseconds. */
 const KEEP_ALIVE_MS = 95_000
-/** Headers of a request, milliseconds. */
+/** The time allowed for receiving a request's headers. */
 const HEADERS_MS = 15_000
-/** A whole request, milliseconds: no API server waits longer for its answer. */
+/** The time allowed for receiving a whole request. No API server waits longer. */
 const REQUEST_MS = 35_000
 
 /** Serves an app on this machine. The caller's address is that of its socket. */
 export async function startNodeServer(options: NodeServerOptions): Promise<NodeServer> {
   const { app, tls, host, port = 0 } = options
   const timeouts = { headersTimeout: HEADERS_MS, requestTimeout: REQUEST_MS }
-  // Made with the creators below, so it is a server of HTTP/1.1.
+  // Both `createServer` functions below make HTTP/1.1 servers.
   const server = createAdaptorServer({
     // Without createHttp2Server these are always the bindings of HTTP/1.1.
     fetch: (request, env) => app.fetch(request, callerOf((env as HttpBindings).incoming.socket)),
@@ -55,7 +55,7 @@ export async function startNodeServer(options: NodeServerOptions): Promise<NodeS
     server.listen(port, host, resolve)
   })
   return {
-    // Listening on a TCP port, so the address is one.
+    // A TCP server's address is always an AddressInfo.
     port: (server.address() as AddressInfo).port,
     close: () => {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()))
@@ -66,7 +66,7 @@ export async function startNodeServer(options: NodeServerOptions): Promise<NodeS
 }
 
 function tlsOptions({ clientCa, ...own }: NonNullable<NodeServerOptions['tls']>) {
-  // Without the last one a handshake ends for whoever has no certificate, and with it for every cluster that needs none.
+  // `rejectUnauthorized` would also fail the handshake of clusters that need no certificate.
   return clientCa === undefined
     ? own
     : { ...own, ca: clientCa, requestCert: true, rejectUnauthorized: false }
@@ -83,7 +83,7 @@ function callerOf(socket: Socket): Transport {
   }
 }
 
-/** Counts requests of a server until their answers are out. */
+/** Counts a server's in-flight requests. */
 function countRequests(server: Server) {
   let count = 0
   let then: (() => void) | undefined
@@ -95,7 +95,7 @@ function countRequests(server: Server) {
     })
   })
   return {
-    /** Calls `work` at once when no answer is under way, or when the last one is out. */
+    /** Calls `work` as soon as no request is in flight. */
     whenNone(work: () => void): void {
       if (count === 0) work()
       else then = work

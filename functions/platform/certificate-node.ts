@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { ClientCertificate } from './ports.ts'
 
-/** The client certificate of a PEM text or of DER bytes, or undefined where that is none. It has to have been checked already. */
+/** Parses an already verified client certificate from PEM or DER. Undefined if it is malformed. */
 export function readCertificate(certificate: string | Uint8Array): ClientCertificate | undefined {
   try {
     const { fingerprint256, subject } = new X509Certificate(certificate)
@@ -10,12 +10,12 @@ export function readCertificate(certificate: string | Uint8Array): ClientCertifi
       subject: rfc2253(subject),
     }
   } catch {
-    // Whoever sends no certificate has none: the caller is refused where one is wanted.
+    // Treated as no certificate, so clusters that require one refuse the caller.
     return undefined
   }
 }
 
-/** Node writes one part a line, the most general first, each escaped as RFC 2253 has it. */
+/** Node prints one RDN per line, most general first, each already escaped as in RFC 2253. */
 function rfc2253(subject: string): string {
   return subject
     .split('\n')

@@ -1,6 +1,6 @@
 import type { ClientCertificate } from './ports.ts'
 
-/** The members we use of `request.cf.tlsClientAuth`, all of them texts. */
+/** The members we use of `request.cf.tlsClientAuth`. */
 export interface TlsClientAuth {
   certPresented?: string
   certVerified?: string
@@ -10,8 +10,8 @@ export interface TlsClientAuth {
 }
 
 /**
- * The client certificate that Cloudflare has verified, or undefined. A revoked one is still `SUCCESS` there, so that it takes both: verified,
- * and known not to be revoked.
+ * The client certificate that Cloudflare has verified, if any. Cloudflare reports `SUCCESS` even
+ * for a revoked certificate, so `certRevoked` must be checked too.
  */
 export function verifiedCertificate(
   auth: TlsClientAuth | undefined,

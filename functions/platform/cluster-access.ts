@@ -7,8 +7,8 @@ import type { FetchPort } from '#shared/ports.ts'
 import { fetchFrom, type Platform, secretFrom } from './ports.ts'
 
 /**
- * What answers the policies of one isolate beside registries: a connection to each cluster that the config gives one, and the hosts that
- * policies may ask. A module of its own because most deployments never load it.
+ * The clients that policies use besides registries: one per cluster with an `api`, and one for
+ * `http.*`. This is a separate module because most deployments never load it.
  */
 export function createContextPorts(config: Config, platform: Platform): ContextPorts {
   const { now = Date.now } = platform
@@ -45,7 +45,7 @@ export function createContextPorts(config: Config, platform: Platform): ContextP
   }
 }
 
-/** A fetch that trusts the authority of the cluster, where it has one of its own. */
+/** A fetch that trusts the cluster's private CA, if it has one. */
 function fetchTo({ ca }: NonNullable<ClusterConfig['api']>, platform: Platform): FetchPort {
   const { trustingFetch } = platform
   if (ca === undefined) return fetchFrom(platform)

@@ -1,8 +1,8 @@
 import type { HashPort } from '#shared/ports.ts'
 
 /**
- * The hashes of Node, without a detour through another thread. `node:crypto` is taken with the first hash: Lambda's runtime has loaded
- * it by then, and nobody else waits for it at the start.
+ * Synchronous hashes, which avoid WebCrypto's thread pool. `node:crypto` is loaded on first use:
+ * Lambda's runtime has loaded it already, and other runtimes do not pay for it at start-up.
  */
 export const nodeHash: HashPort = {
   sha256: (message) => new Uint8Array(nodeCrypto().createHash('sha256').update(message).digest()),

@@ -16,7 +16,7 @@ import type { AwsCredentials } from './kms/aws.ts'
 /** Environment variables of a process, or bindings of a Worker: where secrets are looked up by name. */
 export type EnvVars = Readonly<Record<string, unknown>>
 
-/** What a runtime brings along. */
+/** The services that a runtime provides. */
 export interface Platform {
   env: EnvVars
   log: LogPort
@@ -25,14 +25,14 @@ export interface Platform {
   maxBodyBytes: number
   /** Epoch milliseconds; the system clock when absent. */
   now?: () => number
-  /** True where a reader of the log takes embedded metrics out of it. */
+  /** True if the log service extracts embedded metrics. */
   metrics?: boolean
   fetch?: FetchPort
-  /** Absent where only public authorities can be trusted. */
+  /** Absent on runtimes that cannot trust a private CA. */
   trustingFetch?: TrustingFetch
   /** AWS KMS when absent. */
   kms?: KmsPort
-  /** Where AWS credentials are when the environment has none. */
+  /** A fallback for when the environment has no AWS credentials. */
   awsCredentials?: () => Promise<AwsCredentials | undefined>
 }
 
@@ -92,7 +92,7 @@ export function kmsFrom({ env, kms }: Pick<Platform, 'env' | 'kms'>): KmsPort {
   }
 }
 
-/** Vault with the token of this variable. Loaded when it is first called, as most deployments without such keys never do. */
+/** A VaultPort using the token in `tokenEnv`. Loaded on first use, as few deployments need it. */
 export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: string): VaultPort {
   let loaded: VaultPort | undefined
   const load = async () => {
@@ -129,8 +129,8 @@ export function fetchFrom(platform: Pick<Platform, 'fetch'>): FetchPort {
 }
 
 /**
- * The key ring of the seal. Where its secrets are missing or wrong the ring says so whenever it is used, so that the
- * function still answers: nothing is sealed, and validate verifies live or denies.
+ * The seal's key ring. If its secrets are missing or invalid, it throws on use rather than here, so
+ * the function still responds: nothing is sealed, and validate verifies live or denies.
  */
 export function keyRingFrom(config: Config, platform: Platform, kms: KmsPort): KeyRing {
   const { key } = config.outcomes
@@ -158,10 +158,10 @@ function toSecret(kid: string, name: string, env: EnvVars): RingSecret {
   return { kid, secret }
 }
 
-/** A client certificate that the front door has checked against the authorities it trusts, and that is not revoked as far as it knows. */
+/** A client certificate that the TLS terminator has verified and does not know to be revoked. */
 export interface ClientCertificate {
   /** SHA-256 of the DER, lower-case hex without colons. */
   fingerprint: string
-  /** As RFC 2253 writes it. */
+  /** In RFC 2253 format. */
   subject: string
 }

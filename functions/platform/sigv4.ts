@@ -16,8 +16,8 @@ export interface AwsRequest {
 }
 
 /**
- * The headers of a request with those of AWS Signature Version 4 added: good for this host, body and region and for five minutes. Sixty
- * lines of our own because the SDK has as many kilobytes, and Workers would have to carry them.
+ * Returns a request's headers with an AWS Signature Version 4, valid for this host, body and region
+ * for five minutes. Implemented here because the SDK's signer would add about 60 KB to Workers.
  */
 export function signed(
   { method = 'POST', host, path = '/', region, service, headers, body }: AwsRequest,

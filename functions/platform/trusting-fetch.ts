@@ -3,15 +3,16 @@ import { Readable } from 'node:stream'
 import type { TrustingFetch } from '#shared/ports.ts'
 
 /**
- * A fetch of Node that trusts the certificates of a PEM bundle and no others: the platform's own `fetch` takes none. Redirects come back as
- * they are. Rejects with the error of the connection, whose code says what is wrong with a certificate.
+ * A Node fetch that trusts only the given PEM certificates, which the global `fetch` cannot do. It
+ * does not follow redirects. It rejects with the connection's error, whose code identifies
+ * certificate problems.
  */
 export const trustingFetch: TrustingFetch = async (ca) => (url, init) =>
   new Promise((resolve, reject) => {
     const { method = 'GET', headers, body, signal } = init
     const sent = request(
       url,
-      // What is left to the options of a request would be looked up in the environment by some platforms.
+      // Pass options explicitly: some platforms fill in omitted ones from the environment.
       {
         method,
         headers: Object.fromEntries(new Headers(headers)),
@@ -25,12 +26,12 @@ export const trustingFetch: TrustingFetch = async (ca) => (url, init) =>
         )
         const isEmpty = statusCode === 204 || statusCode === 205 || statusCode === 304
         if (isEmpty) received.resume()
-        // Node's web streams are those of the platform; its types just say so nowhere.
+        // Node's web streams are the global ones, although their types differ.
         const stream = isEmpty ? null : (Readable.toWeb(received) as ReadableStream<Uint8Array>)
         try {
           resolve(new Response(stream, { status: statusCode, headers: entries }))
         } catch (thrown) {
-          // A status that no response may have.
+          // `Response` rejects statuses outside its allowed range.
           received.destroy()
           reject(thrown)
         }

@@ -10,23 +10,24 @@ import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
 import { refused } from './faults.ts'
 import { type Audience, audienceOf, type PolicyPayload, readPayload } from './payload.ts'
 
-/** A bundle that counts. */
+/** A policy bundle that has passed every check. */
 export interface Accepted {
   payload: PolicyPayload
-  /** SHA-256 hex of what was signed. */
+  /** SHA-256 hex of the signed payload. */
   hash: string
   deployment: Deployment
 }
 
-/** Policies that are planned at one go, about a millisecond: reviews go on in between. */
+/** Policies to prepare before yielding to reviews. A batch takes about a millisecond. */
 const BATCH = 10
 
-/** What of a bundle tells it from another. */
+/** The fields that identify a policy bundle. */
 export type BundleIdentity = Pick<Accepted, 'hash'> & { payload: Pick<PolicyPayload, 'sequence'> }
 
 /**
- * A signed payload as a deployment of this config, unless it is the one that is in use: then undefined. Throws `POLICY_BUNDLE_REFUSED` when it
- * is for others, older than what is in use, out of its time, or holds a policy that could not run here.
+ * Turns a verified payload into a deployment, or returns undefined if it is already in use. Throws
+ * `POLICY_BUNDLE_REFUSED` if it has another audience, is older than the one in use, is expired or
+ * future-dated, or contains a policy that cannot run here.
  *
  * @param now epoch milliseconds
  */
@@ -53,7 +54,10 @@ export async function acceptPayload(
   return { payload, hash, deployment }
 }
 
-/** False for the bundle that is in use itself. Throws `POLICY_BUNDLE_REFUSED` for an older one, and for another one of the same sequence. */
+/**
+ * False for the policy bundle in use. Throws `POLICY_BUNDLE_REFUSED` for an older one, or a
+ * different one with the same sequence.
+ */
 export function isNewer(
   { payload: { sequence }, hash }: BundleIdentity,
   inUse: BundleIdentity | undefined,
@@ -68,7 +72,7 @@ export function isNewer(
   )
 }
 
-/** A bundle may know more clusters than a function that was built before they came, and never fewer. */
+/** The audience must include all of the function's clusters. It may list clusters added since. */
 function checkAudience({ endpoints, clusters }: Audience, own: Audience): void {
   const listed = (names: readonly string[]) => names.join(', ') || 'none'
   if (JSON.stringify(endpoints) !== JSON.stringify(own.endpoints)) {
@@ -94,13 +98,16 @@ function checkTimes(payload: PolicyPayload, { policyBundle }: Config, now: numbe
   }
 }
 
-/** Throws `POLICY_BUNDLE_REFUSED` for a bundle that is over. */
+/** Throws `POLICY_BUNDLE_REFUSED` if the policy bundle has expired. */
 export function checkExpiry({ expiresAt }: Pick<PolicyPayload, 'expiresAt'>, now: number): void {
   if (expiresAt === undefined || now < expiresAt) return
   throw refused(`it expired at ${new Date(expiresAt).toISOString()}`)
 }
 
-/** What checks of a deployment leave to whoever compiles policies: names must be of one policy, and keys and logins such that the config has them. */
+/**
+ * Repeats the compiler's checks that `createDeployment` omits: names must be unique, and keys and
+ * logins must resolve under this function's config.
+ */
 function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): void {
   const seen = new Set<string>()
   for (const policy of policies) {
@@ -124,7 +131,7 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
   }
 }
 
-/** Keys of key services that stand in a policy; what requests give is found out then. */
+/** A policy's KMS references. Attestors with expressions are checked at request time. */
 function referencesOf({ attestors }: CompiledPolicy): string[] {
   return attestors.flatMap((attestor) => {
     const draft = draftOf(attestor)
@@ -158,7 +165,7 @@ function letOthersRun(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 0))
 }
 
-/** Everything is planned once before it counts: what cannot run would deny whatever it is about. */
+/** Prepares a policy as a trial, because one that cannot run would deny everything it matches. */
 async function checkRuns(policy: CompiledPolicy): Promise<void> {
   try {
     preparePolicy(policy, await loadRuntime(policy))

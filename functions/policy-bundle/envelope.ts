@@ -7,12 +7,12 @@ import { refused } from './faults.ts'
 import type { BundleKey } from './key.ts'
 import { PAYLOAD_TYPE } from './payload.ts'
 
-/** Values of an envelope: payload type, payload, one signature. */
+/** Limits the JSON values in an envelope, which needs only a type, a payload and one signature. */
 const MAX_VALUES = 50
 
 /**
- * The payload of a signed bundle. Throws `POLICY_BUNDLE_REFUSED` unless it is a DSSE envelope of our type with one signature by this key,
- * and whatever the key throws when it cannot be had.
+ * Verifies a policy bundle and returns its payload. Throws `POLICY_BUNDLE_REFUSED` unless it is a
+ * DSSE envelope of our type with one signature by `key`. Errors in fetching the key propagate.
  */
 export async function openBundle(
   file: Uint8Array,

@@ -2,20 +2,23 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
 import { networkCodeOf } from '#shared/registry/fetch.ts'
 
-/** Why a bundle does not count. */
+/** The error for a policy bundle that was fetched but is not acceptable. */
 export function refused(reason: string): AdmissionError {
   return new AdmissionError('POLICY_BUNDLE_REFUSED', `policy bundle refused: ${reason}`)
 }
 
-/** Why there is no answer that counts. */
+/** The error for a policy bundle that could not be fetched or checked. */
 export function unavailable(reason: string, cause?: unknown): AdmissionError {
   return new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', reason, { cause })
 }
 
-/** What was thrown while a bundle was looked for: `POLICY_BUNDLE_REFUSED`, or else `POLICY_BUNDLE_UNAVAILABLE`, which names the place once. */
+/**
+ * Maps an error during a refresh to `POLICY_BUNDLE_REFUSED`, or to `POLICY_BUNDLE_UNAVAILABLE` with
+ * the source named once.
+ */
 export function asBundleFault(thrown: unknown, where: string): AdmissionError {
   if (!(thrown instanceof AdmissionError)) {
-    // The platform's own words may hold an address with its query.
+    // The platform's message may contain the URL with its query.
     return unavailable(`${where}: connection failed${networkCodeOf(thrown)}`, thrown)
   }
   const { code, message } = thrown

@@ -3,8 +3,8 @@ import { type App, loggedFault } from '#functions/door/app.ts'
 import type { FollowOptions, Keeper } from './keeper.ts'
 
 /**
- * The app of a deployment whose config has a `policyBundle`: every request is answered by the app of the policies that count when it comes,
- * and by that one to its end. What fetches bundles is loaded with the first request.
+ * The app for a config with `policyBundle`. Each request is handled, start to finish, with the
+ * policies that are current when it arrives. The keeper is loaded on the first request.
  */
 export function followBundles(options: FollowOptions): App {
   const front: App = new Hono()

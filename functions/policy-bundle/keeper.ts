@@ -21,16 +21,16 @@ import { type BundleKey, bundleKey } from './key.ts'
 import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
 import { fetchBundle, nameOf } from './source/fetch.ts'
 
-/** What an app is made of whose policies come from bundles. */
+/** The inputs of an app that follows policy bundles. */
 export interface FollowOptions {
-  /** What it was built with. */
+  /** The deployment embedded at build time. */
   deployment: Deployment
   platform: Platform
   flows: Flows
   assemble: Assemble
 }
 
-/** Answers requests by the policies that count when they come. */
+/** Keeps policies up to date and routes each request to the app for the current ones. */
 export interface Keeper {
   answer(request: Request, transport: Transport | undefined): Promise<Response>
 }
@@ -42,7 +42,7 @@ export function createKeeper(options: FollowOptions): Keeper {
   return new PolicyKeeper(options, policyBundle)
 }
 
-/** The bundle in use, and the app that was made of it. */
+/** The policy bundle in use and the app built from it. */
 interface InUse {
   accepted: Accepted
   app: App
@@ -50,8 +50,9 @@ interface InUse {
 }
 
 /**
- * Holds settled values only: which app counts, and when to look again. Whoever looks does so in the course of a request of its own, and no
- * request waits for what another one has begun: on Workers it could not, and elsewhere the other one may end without a word.
+ * Holds settled values only: the current app and when to refresh next. Each refresh runs within the
+ * request that started it, and no request awaits another's promise. Workers forbid that, and on
+ * other platforms the other request may be killed silently.
  */
 class PolicyKeeper implements Keeper {
   readonly #options: FollowOptions
@@ -60,13 +61,13 @@ class PolicyKeeper implements Keeper {
   readonly #embedded: App
   readonly #now: () => number
   #inUse: InUse | undefined
-  /** When what counts was confirmed last, or when this isolate began. */
+  /** The time of the last successful refresh, or of the keeper's creation. */
   #confirmedAt: number
-  /** When the last look that has ended began, and how long there is none after that; undefined before the first one. */
+  /** The start of the last completed refresh, if any, and the interval until the next. */
   #looked: { at: number; restMs: number } | undefined
-  /** Until when a look under way keeps others from starting. */
+  /** A running refresh blocks others until this time. */
   #busyUntil = 0
-  /** When the looks under way before the first one has ended began. */
+  /** Start times of the initial refreshes, those begun before any has completed. */
   #first: number[] = []
 
   constructor(options: FollowOptions, settings: PolicyBundleConfig) {
@@ -80,7 +81,7 @@ class PolicyKeeper implements Keeper {
   }
 
   async answer(request: Request, transport: Transport | undefined): Promise<Response> {
-    // Probes are about the function.
+    // Health probes neither trigger nor wait for a refresh.
     if (request.method !== 'POST') return this.#app().fetch(request, transport)
     const started = this.#now()
     const mustWait = this.#lacksPolicies(started)
@@ -102,7 +103,7 @@ class PolicyKeeper implements Keeper {
     return response
   }
 
-  /** What answers a request that comes now, to its end. */
+  /** The app for a request that arrives now. */
   #app(): App {
     return this.#inUse?.app ?? this.#embedded
   }
@@ -112,7 +113,7 @@ class PolicyKeeper implements Keeper {
     return now >= expiresAt
   }
 
-  /** True when a request would be answered without policies, or by those of the build before anybody has looked for others. */
+  /** True if there are no valid policies, or only the embedded ones before the first refresh. */
   #lacksPolicies(now: number): boolean {
     if (this.#settings.onUnavailable === 'embedded') return this.#looked === undefined
     return this.#inUse === undefined || this.#isExpired(now)
@@ -121,19 +122,24 @@ class PolicyKeeper implements Keeper {
   #isDue(now: number): boolean {
     if (this.#looked === undefined) return this.#mayBeFirst(now)
     const { at, restMs } = this.#looked
-    // A clock that was set back must not keep it from looking.
+    // A clock that was set back must not block refreshes.
     const busyMs = this.#busyUntil - now
     const isBusy = busyMs > 0 && busyMs <= POLICY_BUNDLE_TIMEOUT_MS
     return !isBusy && Math.abs(now - at) >= restMs
   }
 
-  /** Several may, since one may end without a word, but not all that come: what has no time left counts no more. */
+  /**
+   * Allows a bounded number of concurrent initial refreshes, since one may be killed silently.
+   * Those past their timeout free their slot.
+   */
   #mayBeFirst(now: number): boolean {
     this.#first = this.#first.filter((began) => Math.abs(now - began) < POLICY_BUNDLE_TIMEOUT_MS)
     return this.#first.length < MAX_POLICY_BUNDLE_LOOKS
   }
 
-  /** Until one of the first looks has ended, or the time is up. It waits by timers of its own: on Workers nobody can wait for another request. */
+  /**
+   * Polls until an initial refresh completes or time is up. Workers cannot await other requests.
+   */
   async #othersLook(ms: number): Promise<void> {
     const { signal } = new AbortController()
     for (let left = ms; left > 0 && this.#looked === undefined; left -= POLICY_BUNDLE_POLL_MS) {
@@ -141,7 +147,7 @@ class PolicyKeeper implements Keeper {
     }
   }
 
-  /** Looks for a bundle, and goes on with it when it counts. Never rejects. */
+  /** Fetches the policy bundle and switches to it if it is accepted. Never rejects. */
   async #look(started: number): Promise<void> {
     this.#busyUntil = started + POLICY_BUNDLE_TIMEOUT_MS
     if (this.#looked === undefined) this.#first.push(started)
@@ -150,7 +156,7 @@ class PolicyKeeper implements Keeper {
     const now = this.#now()
     if (isFine) this.#confirmedAt = now
     const restMs = this.#settings.refreshSeconds * 1000
-    // Counted from its beginning: on Lambda its end may come with the next review, whenever that is.
+    // Measured from the start: Lambda may freeze a refresh until the next invocation.
     this.#looked = {
       at: started,
       restMs: isFine ? restMs : Math.min(restMs, POLICY_BUNDLE_RETRY_MS),
@@ -175,21 +181,21 @@ class PolicyKeeper implements Keeper {
     }
   }
 
-  /** A bundle that counts and is not in use yet, with the app made of it. */
+  /** Fetches and checks the policy bundle and builds its app. Undefined if it is already in use. */
   async #find(signal: AbortSignal): Promise<InUse | undefined> {
     const { deployment, platform, flows, assemble } = this.#options
     const { config } = deployment
     const known = this.#inUse
     const fetched = await fetchBundle(this.#settings, known?.etag, { config, platform, signal })
     if (fetched.status === 'unchanged') {
-      // What is still stored may be over by now, and says so itself.
+      // An unchanged policy bundle may have expired since.
       if (known !== undefined) checkExpiry(known.accepted.payload, this.#now())
       return undefined
     }
     const payload = await openBundle(fetched.file, this.#key, signal)
     const accepted = await acceptPayload(payload, config, known?.accepted, this.#now())
     if (accepted === undefined) {
-      // Stored once more, as it is.
+      // The same payload was uploaded again.
       if (known !== undefined) known.etag = fetched.etag
       return undefined
     }
@@ -197,7 +203,9 @@ class PolicyKeeper implements Keeper {
     return { accepted, app: assemble(accepted.deployment, flows), etag: fetched.etag }
   }
 
-  /** Another look may have ended in between: what counts is looked at once more, and nothing waits from there to the swap. */
+  /**
+   * Compares again, synchronously with the swap, as another refresh may have finished meanwhile.
+   */
   #swap(found: InUse): boolean {
     if (!isNewer(found.accepted, this.#inUse?.accepted)) return false
     this.#inUse = found
@@ -207,7 +215,7 @@ class PolicyKeeper implements Keeper {
   #report(outcome: RefreshResult, now: number): void {
     const { platform, flows, deployment } = this.#options
     const metrics = platform.metrics === true && deployment.config.metrics !== false
-    // That nothing has changed is no news; its age is.
+    // An unchanged policy bundle is logged only for its age metric.
     if (outcome.kind === 'current' && !metrics) return
     const phase = phasesOf(flows)
     const ageMs = now - this.#confirmedAt
@@ -222,13 +230,13 @@ function unprovided(): AdmissionError {
   )
 }
 
-/** What an app answers for, as it stands in the log. */
+/** The app's phases, for the log. */
 function phasesOf({ mutate, validate, imageReviews }: Flows): string {
   const phases = [mutate && 'mutate', validate && 'validate', imageReviews && 'image-review']
   return phases.filter(Boolean).join('+')
 }
 
-/** How long a request waits for policies: a part of its own time, so that enough is left for its answer. */
+/** How long a request may wait for policies: a fraction of its timeout, leaving time to respond. */
 function waitMs(request: Request, transport: Transport | undefined): number {
   const asked = parseDuration(timeoutOf(request) ?? '') ?? DEFAULT_TIMEOUT_SECONDS * 1000
   const remaining = transport?.remainingMs?.() ?? asked

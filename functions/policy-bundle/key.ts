@@ -11,13 +11,13 @@ import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 export interface BundleKey {
   /** For messages. */
   name: string
-  /** True when the signature is by the key. Throws what a key service throws that does not answer, or refuses. */
+  /** True if the key made the signature. Errors from a key service propagate. */
   verify(message: Bytes, signature: Bytes, signal: AbortSignal): Promise<boolean>
 }
 
 /**
- * The key that the config names for bundles; none that a bundle brings counts here. A key in KMS is kept as long as any other, and asked
- * about every signature where `kms.verifyRemotely` is set.
+ * The configured key for policy bundles. Keys pinned inside a policy bundle are never used here. A
+ * KMS key is cached like any other, and `kms.verifyRemotely` has KMS confirm each signature.
  */
 export function bundleKey(
   { key }: Pick<PolicyBundleConfig, 'key'>,

@@ -12,33 +12,33 @@ import { policyFault } from './shape/policy.ts'
 export const PAYLOAD_TYPE = 'application/vnd.countersign.policies.v1+json'
 
 /**
- * What compiled policies are like. Raise it with every change of what compiles or runs them after which one of the two would misread the other:
- * functions take no bundle of another format.
+ * The version of the compiled policy format. Increment it on any incompatible change to the
+ * compiler or the engine. Functions refuse policy bundles in any other format.
  */
 export const POLICY_FORMAT = 1
 
-/** Whom a bundle is for: a bundle of one deployment is none for another. */
+/** The deployment that a policy bundle is for. Other deployments refuse it. */
 export interface Audience {
-  /** Where the functions are, each once, in order. */
+  /** The functions' base URLs, distinct and sorted. */
   endpoints: readonly string[]
-  /** Names of clusters, in order. */
+  /** Cluster names, sorted. */
   clusters: readonly string[]
 }
 
-/** What is signed. */
+/** The signed content of a policy bundle. */
 export interface PolicyPayload {
   audience: Audience
-  /** Grows from one bundle to the next. */
+  /** Increases with each policy bundle. */
   sequence: number
   /** Epoch milliseconds. */
   issuedAt: number
-  /** Epoch milliseconds; it counts until another one takes its place when absent. */
+  /** Epoch milliseconds. If absent, the policy bundle is valid until it is replaced. */
   expiresAt?: number
   pinned?: PinnedKeys
   policies: readonly CompiledPolicy[]
 }
 
-/** Whom bundles of this config are for. */
+/** The audience of this config's policy bundles. */
 export function audienceOf({
   endpoint,
   clusters,
@@ -50,8 +50,8 @@ export function audienceOf({
 }
 
 /**
- * The payload of a bundle whose signature was verified. Throws `POLICY_BUNDLE_REFUSED` for another format, and for whatever this engine
- * would not take at its word: members it does not know among them, since they may say what a policy is not about.
+ * Parses a payload whose signature has been verified. Throws `POLICY_BUNDLE_REFUSED` for another
+ * format or a malformed payload. Unknown fields are refused, as they might change a policy's scope.
  */
 export function readPayload(bytes: Uint8Array): PolicyPayload {
   const value = json(bytes)
@@ -111,7 +111,7 @@ function readPinned(value: JsonValue): PinnedKeys {
     texts.every((name) => typeof key[name] === 'string') &&
     isTexts(key.signingAlgorithms)
   if (typeof fetchedAt === 'string' && Array.isArray(keys) && keys.every(isKey)) {
-    // Every member that is read was just looked at.
+    // Every field that is used was checked above.
     return { fetchedAt, keys: keys as unknown as PinnedKeys['keys'] }
   }
   throw refused('its pinned keys are none')
@@ -135,7 +135,7 @@ function readPolicies(
   return policies
 }
 
-/** What has no attestors, or others than policies have, cannot be put together. */
+/** Unpacking precedes the shape check and throws TypeError on missing or malformed attestors. */
 function unpack(packed: PackedPolicies): CompiledPolicy[] {
   try {
     return unpackPolicies(packed)

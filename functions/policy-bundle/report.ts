@@ -2,18 +2,18 @@ import { METRICS_NAMESPACE } from '#functions/door/metrics.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { Accepted } from './accept.ts'
 
-/** What came of looking for a bundle. */
+/** The result of a refresh. `accepted` is the policy bundle in use afterwards. */
 export type RefreshResult =
   | { kind: 'swapped' | 'current'; accepted: Accepted | undefined }
   | { kind: 'refused' | 'failed'; error: AdmissionError; accepted: Accepted | undefined }
 
-/** The outcome that an error is. */
+/** The result of a refresh that threw. */
 export function outcomeOf(error: AdmissionError, accepted: Accepted | undefined): RefreshResult {
   const kind = error.code === 'POLICY_BUNDLE_REFUSED' ? 'refused' : 'failed'
   return { kind, error, accepted }
 }
 
-/** The same for every line but for its time: names of members of the line, which have to stand at its top. */
+/** The metric directive. Its names refer to top-level fields of the log record. */
 const DEFINITION = [
   {
     Namespace: METRICS_NAMESPACE,
@@ -26,8 +26,8 @@ const DEFINITION = [
 ]
 
 /**
- * The log record of a look for a bundle: which one is in use now, since when nobody has confirmed that, and what is wrong. With `metrics`
- * it carries both as embedded metrics.
+ * The log record of a refresh: the policy bundle in use, the time since the last success, and any
+ * error. With `metrics`, the age and fault count are also embedded metrics.
  */
 export function bundleRecord(
   outcome: RefreshResult,

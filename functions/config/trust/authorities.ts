@@ -4,7 +4,7 @@ import { decodeJson, type JsonValue } from '#shared/json.ts'
 import { TRUST_ENDS_SOON_DAYS } from '#shared/limits.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
-/** What a trusted root names: certificate authorities, transparency logs, certificate logs and timestamp authorities. */
+/** The kinds of entry in a trusted root. `log` is Rekor and `certificate log` is a CT log. */
 export type AuthorityKind =
   | 'certificate authority'
   | 'log'
@@ -14,13 +14,13 @@ export type AuthorityKind =
 /** One key or chain of a trusted root. */
 export interface TrustedAuthority {
   kind: AuthorityKind
-  /** As an operator knows it: its address, or the name in its certificate. */
+  /** Its URL, or else its subject name. */
   name: string
-  /** SHA-256 of the key or the chain, its first 16 hex characters: the same for the same material. */
+  /** The first 16 hex characters of the SHA-256 of the key or chain. */
   id: string
   /** RFC 3339. */
   from: string
-  /** RFC 3339; open when absent. */
+  /** RFC 3339. Absent if it does not expire. */
   until?: string
 }
 
@@ -38,7 +38,7 @@ const MEMBERS: readonly [string, AuthorityKind][] = [
   ['timestampAuthorities', 'timestamp authority'],
 ]
 
-/** Everything a trusted root names, in its order. For roots that `loadTrustedRoot` has accepted; throws `JSON_INVALID` for what is no JSON. */
+/** Lists the authorities of a root that `loadTrustedRoot` has accepted. Throws `JSON_INVALID`. */
 export function materialsOf(trustedRoot: Uint8Array): TrustedAuthority[] {
   const json = decodeJson(trustedRoot)
   return MEMBERS.flatMap(([member, kind]) =>
@@ -68,7 +68,7 @@ function read(kind: AuthorityKind, value: JsonValue): TrustedAuthority {
   }
 }
 
-/** A chain is of no use once one of its certificates has ended, whatever the root says. */
+/** A chain is unusable once any of its certificates expires, regardless of `validFor`. */
 function earliest(ends: readonly string[]): string | undefined {
   const times = ends.map((end) => Date.parse(end)).filter((at) => !Number.isNaN(at))
   return times.length === 0 ? undefined : new Date(Math.min(...times)).toISOString()
@@ -76,7 +76,7 @@ function earliest(ends: readonly string[]): string | undefined {
 
 const certificateEnd = (der: Bytes) => readCertificate(der)?.validTo ?? ''
 
-/** `CN=Example CA`, of a certificate. */
+/** A certificate's subject, such as `CN=Example CA`. */
 const subjectOf = (der: Bytes | undefined) =>
   der && readCertificate(der)?.subject?.replaceAll('\n', ', ')
 
@@ -84,7 +84,7 @@ function readCertificate(der: Bytes): X509Certificate | undefined {
   try {
     return new X509Certificate(der)
   } catch {
-    // A form this runtime cannot read says nothing about its end; whoever verifies with it decides.
+    // This runtime cannot parse it, so its expiry is unknown. The verifier checks it later.
     return undefined
   }
 }
@@ -95,7 +95,7 @@ function nameOf(value: JsonValue): string {
   return address || subject.filter(Boolean).join(', ')
 }
 
-/** What differs, in the order of the newer root and then of the older one. */
+/** Additions and validity changes in the new root's order, then removals in the old root's. */
 export function changesOf(
   before: readonly TrustedAuthority[],
   after: readonly TrustedAuthority[],
@@ -115,8 +115,8 @@ export function changesOf(
 }
 
 /**
- * Why nothing that is signed now can be verified with these, or undefined: every certificate authority has ended, or everybody who could
- * witness a signature has.
+ * Why new signatures cannot be verified, if so: all certificate authorities have expired, or all
+ * logs and timestamp authorities have.
  */
 export function endedReason(
   materials: readonly TrustedAuthority[],
@@ -133,7 +133,7 @@ export function endedReason(
   return undefined
 }
 
-/** For every kind whose last member has ended or ends soon, when; empty while there is nothing to do. */
+/** One message for each kind whose last authority has expired or expires soon. */
 export function endingSoon(materials: readonly TrustedAuthority[], now: number): string[] {
   return MEMBERS.flatMap(([, kind]) => {
     const end = lastEnd(materials.filter((each) => each.kind === kind))
@@ -142,14 +142,14 @@ export function endingSoon(materials: readonly TrustedAuthority[], now: number):
   })
 }
 
-/** When the last of them ends; never where there is none, or one without an end. */
+/** The latest expiry. Infinity if the list is empty or one entry never expires. */
 function lastEnd(materials: readonly TrustedAuthority[]): number {
   if (materials.length === 0) return Number.POSITIVE_INFINITY
   const ends = materials.map(({ until }) => (until === undefined ? Number.NaN : Date.parse(until)))
   return ends.some(Number.isNaN) ? Number.POSITIVE_INFINITY : Math.max(...ends)
 }
 
-/** `2026-11-30`; `unknown` for what is no time. */
+/** `2026-11-30`, or `unknown` for an invalid time. */
 export const dayOf = (at: number) =>
   Number.isNaN(new Date(at).getTime()) ? 'unknown' : new Date(at).toISOString().slice(0, 10)
 

@@ -5,18 +5,17 @@ import type { UpdaterOptions } from 'tuf-js'
 import { concat } from '#shared/bytes.ts'
 import { MAX_TRUSTED_ROOT_BYTES, TUF_DOWNLOAD_MS } from '#shared/limits.ts'
 
-/** How files of a mirror are fetched, and why that ended: the TUF client hides it in errors of its own. */
+/** A tuf-js fetcher that records network failures, which tuf-js would hide in its own errors. */
 export type MirrorFetcher = NonNullable<UpdaterOptions['fetcher']> & {
-  /** Set once a file could not be fetched for a reason that says nothing about the repository. */
+  /** Set when a download fails because of the network or an overloaded mirror. */
   unreachable?: string
 }
 
-/** What a fetcher needs from outside. */
 export interface FetcherOptions {
-  /** Folder for files on their way. */
+  /** The folder for temporary downloads. */
   folder: string
   signal: AbortSignal
-  /** The error that tells the TUF client of an answer without a file; it looks for 403 and 404 behind the newest root. */
+  /** The HTTP error class of tuf-js, which relies on 403 or 404 to detect the newest root. */
   httpError: new (
     message: string,
     statusCode: number,
@@ -24,8 +23,8 @@ export interface FetcherOptions {
 }
 
 /**
- * A fetcher that stops reading at the length the client allows, however long the answer goes on, and after `TUF_DOWNLOAD_MS`. What the
- * metadata says a target is long counts up to the bound of a trusted root.
+ * A fetcher that stops at the length tuf-js allows, or after `TUF_DOWNLOAD_MS`. A target's declared
+ * length is capped at `MAX_TRUSTED_ROOT_BYTES`.
  */
 export function createFetcher({ folder, signal, httpError }: FetcherOptions): MirrorFetcher {
   const fetcher: MirrorFetcher = {
@@ -53,7 +52,7 @@ export function createFetcher({ folder, signal, httpError }: FetcherOptions): Mi
     }
   }
   const refused = (name: string, status: number) => {
-    // Whether a missing file matters is the client's to say; an overloaded mirror says nothing about the repository.
+    // tuf-js decides whether a missing file matters. Overload is not a fault of the repository.
     if (status === 429 || status >= 500) fetcher.unreachable = `${name}: HTTP ${status}`
     return new httpError(`${name}: HTTP ${status}`, status)
   }

@@ -11,7 +11,7 @@ import { dayOf } from './authorities.ts'
 export const ROLES = ['root', 'timestamp', 'snapshot', 'targets'] as const
 export type Role = (typeof ROLES)[number]
 
-/** Version and end of one role's metadata. */
+/** The version and expiry of one role's metadata. */
 export interface RoleState {
   version: number
   /** RFC 3339. */
@@ -24,12 +24,12 @@ export type RepositoryState = Partial<Record<Role, RoleState>>
 const DAY_MS = 86_400_000
 
 /**
- * The folder that keeps the metadata of the repository a trusted root came from: `trusted_root.tuf` beside `trusted_root.json`. A later
- * refresh refuses whatever is older than it; it gives no trust.
+ * The folder for a trusted root's TUF metadata: `trusted_root.tuf` beside `trusted_root.json`. It
+ * protects later refreshes against rollback and is not a source of trust.
  */
 export const metadataFolder = (trustedRoot: string) => `${trustedRoot.replace(/\.json$/, '')}.tuf`
 
-/** The roles whose metadata is in the folder; those that are missing or no metadata are left out. */
+/** Reads the state of each role from a folder, skipping missing and malformed files. */
 export async function readState(folder: string): Promise<RepositoryState> {
   const state: RepositoryState = {}
   for (const role of ROLES) {
@@ -40,7 +40,7 @@ export async function readState(folder: string): Promise<RepositoryState> {
   return state
 }
 
-/** Version and end of a role's metadata, whoever signed it, or undefined when it is none. */
+/** The version and expiry of a role's metadata, unverified. Undefined if it is malformed. */
 export function stateOf(metadata: Uint8Array, role: Role): RoleState | undefined {
   try {
     const signed = dig(decodeJson(metadata), 'signed')
@@ -49,12 +49,12 @@ export function stateOf(metadata: Uint8Array, role: Role): RoleState | undefined
     if (typeof version !== 'number' || typeof expires !== 'string') return undefined
     return Number.isNaN(Date.parse(expires)) ? undefined : { version, expires }
   } catch {
-    // Whether it is metadata is what was asked.
+    // Not JSON, so not metadata.
     return undefined
   }
 }
 
-/** Since when nobody can have refreshed the trusted root, as a sentence, or undefined while that is not long. */
+/** A message if the expiry of the metadata shows that a refresh is overdue. */
 export function staleness({ timestamp, root }: RepositoryState, now: number): string | undefined {
   const end = Date.parse((timestamp ?? root)?.expires ?? '')
   if (!(end + (timestamp ? TRUST_STALE_DAYS * DAY_MS : 0) < now)) return undefined

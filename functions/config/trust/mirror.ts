@@ -1,16 +1,16 @@
 import { AdmissionError } from '#shared/errors.ts'
 
-/** Sigstore's public-good instance, as its TUF repository is known. */
+/** The TUF repository of Sigstore's public-good instance. */
 export const PUBLIC_GOOD = 'https://tuf-repo-cdn.sigstore.dev'
 
-/** The mirror in the one spelling that others compare with: without a slash at its end; the public-good one when none is named. */
+/** Normalizes a mirror URL for comparison, without a trailing slash. Defaults to public-good. */
 export function mirrorOf(mirror: string | undefined): string {
   if (mirror === undefined) return PUBLIC_GOOD
   const url = URL.canParse(mirror) ? new URL(mirror).href : mirror
   return url.replace(/\/+$/, '')
 }
 
-/** True for `https://host[/path]`, or `http://` of this machine itself, without a login, query or fragment. */
+/** True for `https://host[/path]`, or `http://` on loopback, without login, query or fragment. */
 export function isMirror(text: string): boolean {
   if (!URL.canParse(text)) return false
   const { protocol, hostname, username, password, search, hash } = new URL(text)
@@ -18,10 +18,13 @@ export function isMirror(text: string): boolean {
   return protocol === 'https:' || (protocol === 'http:' && isLoopback(hostname))
 }
 
-/** For a host as a URL spells it. */
+/** Takes a `URL.hostname`, in which IPv6 addresses have brackets. */
 const isLoopback = (host: string) => /^(localhost|\[::1\]|127\.\d+\.\d+\.\d+)$/.test(host)
 
-/** The mirror, checked. Throws `CONFIG_INVALID` for what no repository is fetched from; the text stays out, it may hold a login. */
+/**
+ * Validates and normalizes a mirror. Throws `CONFIG_INVALID` without quoting the URL, which may
+ * contain credentials.
+ */
 export function checkMirror(text: string | undefined): string {
   if (text === undefined || isMirror(text)) return mirrorOf(text)
   throw new AdmissionError(

@@ -11,28 +11,29 @@ import { TRUSTED_ROOT } from './seed.ts'
 /** What to refresh, and from where. */
 export interface RefreshRequest {
   mirror: string
-  /** The TUF root that is trusted to begin with. */
+  /** The initial TUF root, which is the trust anchor. */
   root: Uint8Array
   /** The trusted root on disk; metadata of earlier refreshes is beside it. */
   file: string
   signal: AbortSignal
 }
 
-/** What the repository has now. Nothing of it is on disk until it is kept. */
+/** The result of a refresh. Nothing is saved until `keep` is called. */
 export type Refreshed =
   | {
       status: 'verified'
       trustedRoot: Uint8Array
       state: RepositoryState
-      /** Writes the trusted root and the metadata, each file in one step. */
+      /** Writes the trusted root and the metadata, each file atomically. */
       keep: () => Promise<void>
     }
   | { status: 'refused'; reason: string }
   | { status: 'unreachable'; reason: string }
 
 /**
- * The trusted root of a mirror, verified through TUF from the root that is given: signatures and thresholds, ends, versions against those
- * of the last refresh, hashes and lengths. `refused`: the repository is not what it has to be. `unreachable`: nobody could tell.
+ * Fetches a mirror's trusted root and verifies it through TUF: signatures, thresholds, expiry,
+ * rollback since the last refresh, hashes and lengths. `refused` means that verification failed,
+ * `unreachable` that it could not be completed.
  */
 export async function refresh(request: RefreshRequest): Promise<Refreshed> {
   const scratch = await mkdtemp(path.join(tmpdir(), 'countersign-trust-'))
@@ -47,7 +48,7 @@ async function refreshIn(scratch: string, request: RefreshRequest): Promise<Refr
   const { mirror, root, file, signal } = request
   const kept = metadataFolder(file)
   await mkdir(path.join(scratch, 'targets'))
-  // Trust begins with the root that was given; what earlier refreshes left only says how old the repository may not be.
+  // Only the given root is trusted. Metadata from earlier refreshes just sets minimum versions.
   await writeFile(path.join(scratch, 'root.json'), root)
   for (const role of ROLES.slice(1)) {
     const bytes = await readIfThere(path.join(kept, `${role}.json`))
@@ -89,7 +90,7 @@ async function refreshIn(scratch: string, request: RefreshRequest): Promise<Refr
   }
 }
 
-/** Throws `CONFIG_INVALID` when what was given to begin with is no root that has signed itself. */
+/** Throws `CONFIG_INVALID` unless the initial root is a self-signed TUF root. */
 function createUpdater(
   Client: typeof Updater,
   { scratch, mirror, fetcher }: { scratch: string; mirror: string; fetcher: MirrorFetcher },
@@ -98,7 +99,7 @@ function createUpdater(
     return new Client({
       metadataDir: scratch,
       metadataBaseUrl: mirror,
-      // Away from the metadata, whose files are named by roles.
+      // A separate folder, so that target names cannot collide with role names.
       targetDir: path.join(scratch, 'targets'),
       targetBaseUrl: `${mirror}/targets`,
       fetcher,
@@ -118,7 +119,7 @@ async function targetOf(updater: Updater): Promise<Uint8Array> {
 
 function failure(thrown: unknown, { unreachable }: MirrorFetcher): Refreshed {
   if (unreachable !== undefined) return { status: 'unreachable', reason: unreachable }
-  // The client puts one error's text into another's.
+  // tuf-js wraps one error's message in another's.
   const reason = textOf(thrown).replace(/^Unable to load .*? error \w*Error: /, '')
   return { status: 'refused', reason }
 }

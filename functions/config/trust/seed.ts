@@ -10,14 +10,15 @@ export const TRUSTED_ROOT = 'trusted_root.json'
 
 /** What a client of a TUF repository starts from. */
 export interface Seed {
-  /** The TUF root: whoever may sign the repository's metadata. */
+  /** The TUF root, which lists the keys that may sign the repository's metadata. */
   root: Bytes
   trustedRoot: Bytes
 }
 
 /**
- * The copy of the public-good instance that Sigstore publishes in its own package. It is as old as that package: good enough to verify
- * what was signed until then, and to start a refresh from. Throws `TypeError` when the package is not what it was.
+ * The public-good snapshot shipped in `@sigstore/tuf`. It is as old as that package, which suffices
+ * to verify earlier signatures and to start a refresh. Throws `TypeError` if the package's layout
+ * has changed.
  */
 export function publicGoodSeed(): Seed {
   const file = createRequire(import.meta.url).resolve('@sigstore/tuf/seeds.json')

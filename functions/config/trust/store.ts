@@ -14,9 +14,9 @@ import { publicGoodSeed } from './seed.ts'
 
 /** The trusted roots that policies may name by their mirror. */
 export interface TrustStore {
-  /** For the loader of policies. */
+  /** Options for `loadPolicies`. */
   options: Required<Pick<LoadOptions, 'trustedRoot' | 'tufRootHash'>>
-  /** What an operator should know about the roots that were asked for so far. */
+  /** Warnings about the roots that policies have used so far. */
   notes(): Fault[]
 }
 
@@ -27,8 +27,9 @@ interface Entry {
 }
 
 /**
- * The trusted roots of a config's `trust` list, and Sigstore's own copy for the public-good instance unless the list has a newer one. Throws
- * `CONFIG_INVALID` with the path of every entry whose files cannot be read, hold no trusted root, or one that has ended.
+ * The trusted roots of a config's `trust` list, and Sigstore's own copy for the public-good
+ * instance unless the list has an entry for it. Throws `CONFIG_INVALID` with the path of every
+ * entry whose files cannot be read, hold no trusted root, or one that has expired.
  *
  * @param now epoch milliseconds
  */
@@ -69,7 +70,7 @@ function createStore(known: ReadonlyMap<string, Entry>, now: number): TrustStore
   }
 }
 
-/** The public-good instance as of the package's making: read only when a policy asks for it. */
+/** The packaged public-good snapshot. It is read only if a policy needs it. */
 function seedEntry(now: number): Entry {
   const seed = publicGoodSeed()
   const root = stateOf(seed.root, 'root')
@@ -128,7 +129,9 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
   }
 }
 
-/** What is wrong with a trusted root that still counts, as clauses; empty when nothing is. */
+/**
+ * Warnings about a usable trusted root, as clauses: authorities near expiry, and stale metadata.
+ */
 export function concerns(trustedRoot: Uint8Array, state: RepositoryState, now: number): string[] {
   const stale = staleness(state, now)
   return [...endingSoon(materialsOf(trustedRoot), now), ...(stale === undefined ? [] : [stale])]
@@ -168,7 +171,7 @@ async function readBounded(file: string, fix: string): Promise<Bytes> {
   return new Uint8Array(await readFile(file))
 }
 
-/** SHA-256 hex of a TUF root. Throws `CONFIG_INVALID` when it is none. */
+/** SHA-256 hex of a TUF root. Throws `CONFIG_INVALID` if it is malformed. */
 function rootHashOf(root: Uint8Array, file: string): string {
   if (stateOf(root, 'root') === undefined) {
     throw new AdmissionError(

@@ -1,10 +1,10 @@
 import type { PolicyEvent } from '#shared/report/event.ts'
 
-/** Why a delivery did not succeed. The text is ours: what a sink or the platform says could quote a header. */
+/** A failed delivery. The message is our own, as a sink's or platform's could quote a header. */
 export class DeliveryError extends Error {
   /** True when the same delivery may succeed later. */
   readonly isPassing: boolean
-  /** Events of the delivery that were not taken, when some were. */
+  /** After a partial delivery, the events that were not accepted. */
   readonly refused: readonly PolicyEvent[] | undefined
 
   constructor(message: string, isPassing: boolean, refused?: readonly PolicyEvent[]) {
@@ -14,16 +14,19 @@ export class DeliveryError extends Error {
   }
 }
 
-/** Where events go: one delivery of a few of them. Throws DeliveryError, or an AdmissionError where the config cannot be followed. */
+/**
+ * A destination for batches of events. `send` throws DeliveryError, or an AdmissionError if the
+ * sink is misconfigured.
+ */
 export interface Sink {
   /** For the log: no path and no query. */
   name: string
-  /** Most events of one delivery. */
+  /** The maximum number of events per delivery. */
   maxEvents: number
   send(events: readonly PolicyEvent[], signal: AbortSignal): Promise<void>
 }
 
-/** Throws what a status other than 2xx means. A redirect is no success: nothing says that its target is the operator's. */
+/** Throws DeliveryError unless the status is 2xx. A redirect fails: its target is not trusted. */
 export function demandSuccess(status: number): void {
   if (status >= 200 && status < 300) return
   throw new DeliveryError(`answered ${status}`, status === 408 || status === 429 || status >= 500)

@@ -6,7 +6,7 @@ import { type PolicyEvent, policyEvents } from '#shared/report/event.ts'
 import type { SinkSet } from './sinks.ts'
 import type { TellEvents } from './types.ts'
 
-/** The TellEvents of a config, or undefined when nobody wants events. Sinks are loaded with the first event, if there are any. */
+/** The event emitter for a config, or undefined if events are disabled. Sinks load on first use. */
 export function createEvents(config: Config, platform: Platform): TellEvents | undefined {
   const { events } = config
   if (events === undefined || !(events.log || events.sinks.length > 0)) return undefined
@@ -36,7 +36,7 @@ function logFault(log: LogPort, thrown: unknown): void {
   log({ level: 'error', event: 'fault', error: { code, message } })
 }
 
-/** The sinks of one isolate, a module of its own that a function without sinks never loads. */
+/** The sinks of one isolate, imported lazily so that functions without sinks never load them. */
 class LazySinks {
   readonly #config: Config
   readonly #platform: Platform

@@ -13,15 +13,14 @@ import { readResponseBody } from '#shared/registry/body.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'
 import { DeliveryError, demandSuccess, type Sink } from './delivery.ts'
 
-/** What calls of EventBridge are made with. */
 export interface EventBridgeOptions {
   fetch: FetchPort
   hash: HashPort
   /** Epoch milliseconds. */
   now: () => number
-  /** The role of the function; undefined where there is none. */
+  /** The function's AWS credentials, if it has any. */
   keys: () => Promise<AwsCredentials | undefined>
-  /** That of the function; an ARN names its own. */
+  /** The default region. A bus ARN overrides it. */
   region: string | undefined
 }
 
@@ -95,7 +94,9 @@ export function eventBridgeSink(
   }
 }
 
-/** Entries in parts that fit into one call. One that fits into none goes alone, and is refused. */
+/**
+ * Splits entries into batches within the size limit. An oversized entry is sent alone, and fails.
+ */
 function partsOf(entries: readonly Entry[]): { entry: Entry; index: number }[][] {
   const parts: { entry: Entry; index: number }[][] = []
   let room = 0
@@ -113,7 +114,7 @@ function partsOf(entries: readonly Entry[]): { entry: Entry; index: number }[][]
   return parts
 }
 
-/** Places of the entries that were not taken. An answer that does not say so has taken all of them. */
+/** The indices of rejected entries. Empty if the response reports no failures. */
 function refusedIn(answer: Uint8Array, count: number): Set<number> {
   const refused = new Set<number>()
   try {

@@ -5,8 +5,8 @@ import type { Reviewed } from '#shared/report/event.ts'
 import type { TellEvents } from './types.ts'
 
 /**
- * The TellEvents of a config, or undefined when nobody wants events. What makes events is loaded with the first one, once its answer is
- * there: no start has to wait for it.
+ * The event emitter for a config, or undefined if events are disabled. Its code is loaded after the
+ * first review has been decided, so that it does not delay a cold start.
  */
 export function lazyEvents(config: Config, platform: Platform): TellEvents | undefined {
   const { events } = config

@@ -5,12 +5,11 @@ import type { PolicyEvent } from '#shared/report/event.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { DeliveryError, type Sink } from './delivery.ts'
 
-/** What a queue runs with. */
 export interface QueueOptions {
   /** Epoch milliseconds. */
   now: () => number
   log: LogPort
-  /** One delivery without an answer, milliseconds. */
+  /** The timeout of one delivery. */
   timeoutMs?: number
 }
 
@@ -20,8 +19,9 @@ interface Waiting {
 }
 
 /**
- * The events that wait for one sink. One delivery is under way at a time and takes what has gathered meanwhile; what failed is tried
- * once more, later; then, or when too much waits, it is dropped, counted and logged.
+ * The queue for one sink. One delivery is in flight at a time and batches the events that have
+ * accumulated. Failed events are retried once, later. After that, or when the queue is full, events
+ * are dropped, counted and logged.
  */
 export class SinkQueue {
   readonly #sink: Sink
@@ -29,7 +29,7 @@ export class SinkQueue {
   #waiting: Waiting[] = []
   #dropped = 0
   #pausedUntil = 0
-  /** Until when the delivery under way keeps others from starting: a platform may end it without a word. */
+  /** Blocks other deliveries until then. It expires because a platform may kill one silently. */
   #busyUntil = 0
 
   constructor(sink: Sink, options: QueueOptions) {
@@ -42,7 +42,7 @@ export class SinkQueue {
     this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
   }
 
-  /** Sends what waits, unless that is being done or the sink is left alone for a while. Never rejects. */
+  /** Sends queued events, unless a flush is running or the sink is backing off. Never rejects. */
   async flush(): Promise<void> {
     const { now } = this.#options
     if (now() < this.#busyUntil) return
@@ -85,7 +85,7 @@ export class SinkQueue {
     this.#report(reason)
   }
 
-  /** The oldest go first: what happens now is what somebody looks for. */
+  /** Drops the oldest events, since recent ones are more useful. */
   #drop(count: number): void {
     if (count <= 0) return
     this.#waiting.splice(0, count)
@@ -101,7 +101,7 @@ export class SinkQueue {
   }
 }
 
-/** What went wrong in words of ours: what the platform throws may quote a header. */
+/** Describes a failure in our own words, because a platform error may quote a header. */
 function describe(thrown: unknown): {
   reason: string
   isPassing: boolean

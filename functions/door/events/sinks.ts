@@ -9,7 +9,7 @@ import { SinkQueue } from './queue.ts'
 
 /** Every sink of a config. */
 export interface SinkSet {
-  /** Queues the events for every sink and sends what waits. Never rejects. */
+  /** Queues the events for every sink and flushes the queues. Never rejects. */
   deliver(events: readonly PolicyEvent[]): Promise<void>
 }
 

@@ -1,7 +1,10 @@
 import type { Reviewed } from '#shared/report/event.ts'
 
-/** Takes work that goes on once an answer is ready, and how long it may be waited for at most, milliseconds. It never rejects. */
+/**
+ * Registers work that continues after the response is ready. The runtime may wait at most `leftMs`
+ * for it. `work` never rejects.
+ */
 export type AfterAnswer = (work: Promise<void>, leftMs: number) => void
 
-/** Tells of answered reviews. Never throws, and nothing in it changes an answer. */
+/** Emits the events of an answered review. Never throws and never affects the response. */
 export type TellEvents = (reviewed: Reviewed, leftMs: number, after?: AfterAnswer) => void

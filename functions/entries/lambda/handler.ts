@@ -14,7 +14,7 @@ export interface HttpEvent {
   requestContext?: {
     stage?: string
     http?: { method?: string; sourceIp?: string }
-    /** Of a domain with mutual TLS: API Gateway has checked it against the trust store. */
+    /** Set on mutual TLS domains, after API Gateway has checked it against the trust store. */
     authentication?: { clientCert?: { clientCertPem?: string } } | null
   }
   body?: string | null
@@ -36,8 +36,9 @@ export interface InvocationContext {
 export type LambdaHandler = (event: HttpEvent, context: InvocationContext) => Promise<HttpResult>
 
 /**
- * A Lambda handler around an app. The body goes to the app as the text the event carries, so that it is parsed once and
- * never copied into a Request. Never throws at Lambda: what it cannot read is answered with 400, its own fault with 500.
+ * A Lambda handler around an app. The body goes to the app as the text the event carries, so that
+ * it is parsed once and never copied into a Request. Never throws: a malformed event gets 400 and
+ * an internal fault 500.
  */
 export function toLambdaHandler(app: App): LambdaHandler {
   return async (event, context) => {
@@ -63,13 +64,13 @@ export function toLambdaHandler(app: App): LambdaHandler {
         isBase64Encoded: false,
       }
     } catch {
-      // The app answers its own faults; whatever still gets here has no answer that could admit anything.
+      // The app handles its own faults. This is a last resort and never admits.
       return plain(500, 'internal error\n')
     }
   }
 }
 
-/** Holds the answer, which is ready, until the work is done, but only shortly: after it Lambda stops everything until the next call. */
+/** Delays the response briefly for background work, as Lambda freezes the process afterwards. */
 async function forAWhile(done: Promise<void>, leftMs: number): Promise<void> {
   let stop: (() => void) | undefined
   const over = new Promise<void>((resolve) => {
@@ -106,7 +107,7 @@ function pathOf({ rawPath = '/', requestContext }: HttpEvent): string {
 
 function bodyOf({ body, isBase64Encoded }: HttpEvent): string | Bytes {
   if (!isBase64Encoded) return body ?? ''
-  // Bytes that are no JSON either way get the answer for that.
+  // Map invalid base64 to invalid UTF-8, so that the app reports a malformed body.
   return fromBase64(body ?? '') ?? new Uint8Array([0xff])
 }
 

@@ -6,7 +6,7 @@ import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Platform } from '#functions/platform/ports.ts'
 import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits.ts'
 
-/** The deployment this bundle was built around. */
+/** The deployment embedded in this function bundle. */
 export const deployment = parseDeployment(text)
 
 /** Lambda: secrets in the environment, one log line per decision on standard output. */

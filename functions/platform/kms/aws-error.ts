@@ -5,7 +5,7 @@ export interface KmsFault {
   retry: boolean
 }
 
-/** Errors that stay as they are until somebody changes the key, the policy or the role. */
+/** Errors that persist until the key, its policy or the role is changed. */
 const REFUSALS: Readonly<Record<string, string>> = {
   NotFoundException: 'no such key or alias',
   DisabledException: 'the key is disabled',
@@ -17,7 +17,7 @@ const REFUSALS: Readonly<Record<string, string>> = {
   InvalidGrantTokenException: 'the grant token is not valid',
 }
 
-/** Errors that pass. */
+/** Transient errors. */
 const OUTAGES: Readonly<Record<string, string>> = {
   ThrottlingException: 'KMS throttles',
   KMSInternalException: 'KMS failed',
@@ -26,8 +26,8 @@ const OUTAGES: Readonly<Record<string, string>> = {
 }
 
 /**
- * The meaning of whatever the KMS client threw, by error name and HTTP status (specs/signatures.md 4.1). The text of
- * the error is left out: AWS repeats parts of the signed request in some of them.
+ * Classifies an AWS SDK error by name and HTTP status. The message is omitted, because some AWS
+ * errors echo parts of the signed request.
  */
 export function describeKmsError(thrown: unknown): KmsFault {
   const name = nameOf(thrown)
@@ -39,7 +39,7 @@ export function describeKmsError(thrown: unknown): KmsFault {
     return unavailable(named(`HTTP ${status}`), true)
   }
   if (status !== undefined && status >= 400) return refused(named(`HTTP ${status}`))
-  // Before the name: the SDK calls a connection that was cut a TimeoutError.
+  // Check this before the name: the SDK reports a reset connection as TimeoutError.
   const network = networkCodeOf(thrown)
   if (network !== undefined) return unavailable(`the connection failed (${network})`, true)
   switch (name) {
@@ -49,7 +49,7 @@ export function describeKmsError(thrown: unknown): KmsFault {
     case 'AbortError':
       return unavailable('no answer in time', false)
     default:
-      // Nothing came back at all, which runtimes without error codes put in prose.
+      // No response. Runtimes without error codes describe this only in the message.
       return unavailable(named('no usable answer'), true)
   }
 }
@@ -67,7 +67,7 @@ function nameOf(thrown: unknown): string {
   return /^[A-Za-z]{1,80}$/.test(name) ? name : 'unknown error'
 }
 
-/** The SDK notes the status of the answer, also of one it could not read. */
+/** The SDK records the HTTP status even if it cannot parse the response. */
 function statusOf(thrown: unknown): number | undefined {
   const { $metadata } = Object(thrown) as { $metadata?: { httpStatusCode?: unknown } }
   const status = $metadata?.httpStatusCode

@@ -18,13 +18,13 @@ export interface AwsKmsOptions {
   credentials?: AwsCredentials | (() => Promise<AwsCredentials>)
   /** The endpoint of keys that name none, by region, such as a VPC endpoint; undefined means AWS's public one. */
   endpointFor?: (region: string) => string | undefined
-  /** One call without an answer, milliseconds; `KMS_CALL_TIMEOUT_MS` unless a test needs less. */
+  /** The timeout of one call. Defaults to `KMS_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
 }
 
 type Sdk = typeof import('@aws-sdk/client-kms')
 
-/** One operation: how it is sent and what comes of it. */
+/** One KMS API operation. */
 interface Call<T> {
   operation: string
   key: KmsKey
@@ -33,22 +33,22 @@ interface Call<T> {
 }
 
 /**
- * A KmsPort over AWS KMS. The SDK is loaded with the first call, since it is larger than everything else together. Keys go
- * to the region and endpoint they carry; a throttled, failed or refused connection is tried once more, a call that
- * takes too long is not. Errors are split as specs/signatures.md 4.1 says.
+ * A KmsPort over AWS KMS. The SDK is loaded on first use, since it is larger than all other code
+ * together. Each call goes to its key's region and endpoint. Throttling, server errors and failed
+ * connections are retried once; timeouts are not. `describeKmsError` classifies errors.
  */
 export function createAwsKms(options: AwsKmsOptions = {}): KmsPort {
   return new AwsKms(options)
 }
 
 /**
- * What the SDK's default chain finds on this machine: a profile, single sign-on, the role of an instance. Throws `CONFIG_INVALID` when
- * that is nothing. Everywhere but on the command line credentials stand in the environment.
+ * Credentials from the SDK's default provider chain: a profile, SSO or an instance role. Throws
+ * `CONFIG_INVALID` if there are none. Only the CLI needs this; functions use the environment.
  */
 export async function defaultAwsCredentials(): Promise<AwsCredentials> {
   const { KMSClient } = await import('@aws-sdk/client-kms')
   try {
-    // The chain is no package of ours, but every client has one.
+    // The provider chain is not a direct dependency, so borrow it from a client.
     const found = await new KMSClient({ region: 'us-east-1' }).config.credentials()
     const { accessKeyId, secretAccessKey, sessionToken } = found
     return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) }
@@ -129,7 +129,7 @@ class AwsKms implements KmsPort {
   }
 
   async #run<T>({ operation, key, signal, send }: Call<T>): Promise<T> {
-    // Before the call's own time starts: a cold function with little CPU would blame KMS for its loading.
+    // Load before the timeout starts, or a slow cold start would be blamed on KMS.
     const sdk = await import('@aws-sdk/client-kms')
     return callKms({
       doing: `KMS ${operation} of ${key.keyId} in ${key.region}`,

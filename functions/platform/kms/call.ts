@@ -7,17 +7,18 @@ import type { KmsFault } from './aws-error.ts'
 export interface KmsCall<T> {
   /** For messages: `KMS GetPublicKey of alias/release in eu-central-1`. */
   doing: string
-  /** Of the request that wants the answer. */
+  /** The request's signal. */
   signal: AbortSignal
-  /** One try without an answer, milliseconds. */
+  /** The timeout of one attempt. */
   timeoutMs: number
   send: (signal: AbortSignal) => Promise<T>
   describe(thrown: unknown): KmsFault
 }
 
 /**
- * The answer of a key service. A call that was throttled, failed or did not get through is tried once more after a short wait,
- * one that takes too long is not. Throws `KMS_REFUSED`, `KMS_UNAVAILABLE`, or `DEADLINE_EXCEEDED` when the request ended.
+ * Calls a key service. Throttling, server errors and failed connections are retried once after a
+ * short wait; timeouts are not. Throws `KMS_REFUSED`, `KMS_UNAVAILABLE`, or `DEADLINE_EXCEEDED` if
+ * the request was aborted.
  */
 export async function callKms<T>(call: KmsCall<T>): Promise<T> {
   // A signal of its own: Node warns past ten listeners on one, and a request may ask for more keys.

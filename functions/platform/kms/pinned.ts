@@ -2,7 +2,7 @@ import type { PinnedKeys } from '#functions/deployment/config.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 
-/** A KmsPort that has these public keys and asks the other one about everything else, such as sealing. */
+/** A KmsPort that serves pinned public keys and delegates everything else, such as sealing. */
 export function pinnedKms(kms: KmsPort, pinned: PinnedKeys | undefined): KmsPort {
   if (pinned === undefined) return kms
   const known = new Map(pinned.keys.map((key) => [placeOf(key), key]))
@@ -17,7 +17,7 @@ export function pinnedKms(kms: KmsPort, pinned: PinnedKeys | undefined): KmsPort
   }
 }
 
-/** Tells one key from another, wherever it is. */
+/** Identifies a key across regions and endpoints. */
 export function placeOf({ keyId, region, endpoint = '' }: KmsKey): string {
   return JSON.stringify([keyId, region, endpoint])
 }

@@ -1,6 +1,6 @@
 import type { KmsFault } from './aws-error.ts'
 
-/** An answer of Vault that is not 200. Its body is left unread: errors may repeat what was sent. */
+/** A non-200 response from Vault. The body is not read, because errors may echo the request. */
 export class VaultStatusError extends Error {
   readonly status: number
 
@@ -10,10 +10,10 @@ export class VaultStatusError extends Error {
   }
 }
 
-/** An answer that says 200 and is not what Vault answers. */
+/** A 200 response whose body is not in Vault's format. */
 export class VaultAnswerError extends Error {}
 
-/** What statuses mean that say more than their class. */
+/** Statuses with a specific meaning in Vault. */
 const STATUSES: Readonly<Record<number, string>> = {
   400: 'Vault refuses the request, such as for a key that is deleted or a version that is not allowed any more',
   403: 'permission denied; the token may have ended, or its policy lacks read on the key (and update on verify)',
@@ -25,10 +25,10 @@ const STATUSES: Readonly<Record<number, string>> = {
   503: 'Vault is sealed or in maintenance',
 }
 
-/** Statuses below 500 that pass. */
+/** Transient statuses below 500. */
 const PASSING: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
 
-/** The meaning of whatever a call of Vault threw. */
+/** Classifies an error from a Vault call. */
 export function describeVaultError(thrown: unknown): KmsFault {
   if (thrown instanceof VaultStatusError) return describeStatus(thrown.status)
   if (thrown instanceof VaultAnswerError) {

@@ -20,9 +20,9 @@ import { describeVaultError, VaultAnswerError, VaultStatusError } from './vault-
 
 export interface VaultOptions {
   fetch: FetchPort
-  /** The token, asked for with every call; what it throws is passed on. */
+  /** Returns the token for each call. Its errors propagate. */
   token: () => string
-  /** One call without an answer, milliseconds; `KMS_CALL_TIMEOUT_MS` unless a test needs less. */
+  /** The timeout of one call. Defaults to `KMS_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
 }
 
@@ -90,7 +90,7 @@ async function request<T>(
   })
 }
 
-/** The token. Platforms repeat a header they do not take in their errors, so one that no header takes never gets there. */
+/** Rejects a token that is not a valid header value, since `fetch` would quote it in its error. */
 function checkedToken(token: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
   throw new AdmissionError('CONFIG_INVALID', 'the token of Vault has characters that no token has')
@@ -106,7 +106,7 @@ async function readData(response: Response, signal: AbortSignal): Promise<Data> 
     const data = isJsonObject(answer) ? getOwn(answer, 'data') : undefined
     if (isJsonObject(data)) return data
   } catch (thrown) {
-    // Anything but what it holds is a matter of the connection.
+    // Other errors come from the connection rather than the body.
     if (!(thrown instanceof AdmissionError)) throw thrown
     const reason = thrown.code === 'JSON_INVALID' ? 'it is not JSON' : 'it is too large'
     throw new VaultAnswerError(reason, { cause: thrown })
@@ -114,7 +114,7 @@ async function readData(response: Response, signal: AbortSignal): Promise<Data> 
   throw new VaultAnswerError('it has no data')
 }
 
-/** The latest version of a key, where others are listed beside it. */
+/** Extracts the latest version of a transit key. */
 function toPublicKey(data: Data): VaultPublicKey & { deleted: boolean } {
   const type = getOwn(data, 'type')
   const version = getOwn(data, 'latest_version')
@@ -127,7 +127,7 @@ function toPublicKey(data: Data): VaultPublicKey & { deleted: boolean } {
   if (latest === undefined || typeof publicKey !== 'string') {
     throw new VaultAnswerError('it lacks the latest version of the key')
   }
-  // A secret key has no public half; its type tells why it is refused.
+  // A symmetric key has no public key. The caller rejects it by its type.
   return { type, version, publicKey, deleted: getOwn(data, 'soft_deleted') === true }
 }
 
@@ -135,7 +135,7 @@ function verifyBody({ input, hash, signature, version }: VaultVerification): obj
   return {
     input: toBase64(input),
     signature: `vault:v${version}:${toBase64(signature)}`,
-    // Without it Vault takes every RSA signature for PSS, which cosign does not make.
+    // Vault defaults to PSS for RSA, but cosign signs with PKCS #1 v1.5.
     ...(hash === undefined
       ? {}
       : { prehashed: true, hash_algorithm: hash, signature_algorithm: 'pkcs1v15' }),

@@ -8,13 +8,12 @@ import type { Login } from './cache.ts'
 import type { CloudCall } from './cloud.ts'
 import { type EcrEndpoint, ecrEndpoint } from './hosts.ts'
 
-/** What logins to ECR are made with. */
 export interface AmazonOptions {
   call: CloudCall
   hash: HashPort
   /** Epoch milliseconds. */
   now: () => number
-  /** The role of the function. */
+  /** The function's AWS credentials. */
   keys: () => Promise<AwsCredentials>
 }
 

@@ -4,7 +4,7 @@ import type { RegistryCredential } from '#shared/ports.ts'
 import type { Login } from './cache.ts'
 import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
 
-/** What logins to Azure Container Registry are made with: an application with a secret. */
+/** The application and client secret used to log in to Azure Container Registry. */
 export interface AzureOptions {
   call: CloudCall
   /** Epoch milliseconds. */
@@ -16,14 +16,14 @@ export interface AzureOptions {
 }
 
 /**
- * The token of an application for the registries its directory lets it in. Throws `CONFIG_INVALID` for a tenant that is none, else as a
- * CloudCall does.
+ * Gets the application's Entra ID access token for container registries. Throws `CONFIG_INVALID`
+ * for a malformed tenant, and otherwise like a CloudCall.
  */
 export async function directoryLogin(
   { call, now, tenant, clientId, clientSecret }: AzureOptions,
   signal: AbortSignal,
 ): Promise<Login> {
-  // It becomes a path: nothing in it may lead elsewhere.
+  // The tenant goes into a URL path, so it must not be able to alter that path.
   if (!/^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,253}[A-Za-z0-9])?$/.test(tenant)) {
     throw new AdmissionError('CONFIG_INVALID', 'the Azure tenant is neither an id nor a domain')
   }
@@ -41,8 +41,8 @@ export async function directoryLogin(
 }
 
 /**
- * The login for one registry: the token of the directory (as `directoryLogin` gives it), exchanged there for a refresh token, with which the registry's token service is
- * asked then. Throws as a CloudCall does.
+ * Exchanges the token from `directoryLogin` for one registry's refresh token, which its token
+ * service accepts. Throws like a CloudCall.
  */
 export async function azureLogin(
   registry: string,

@@ -8,27 +8,28 @@ import {
 } from '#shared/limits.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 
-/** A credential and when it ends, epoch milliseconds. */
+/** A credential and its expiry in epoch milliseconds. */
 export interface Login {
   credential: RegistryCredential
   expiresAt: number
 }
 
 /**
- * Logins of one isolate. Of what a request asks for twice the second waits for the first; nothing under way is shared with other
- * requests. A refusal is kept for a moment, since asking again at once would only fill the provider's log; outages are not.
+ * Caches the logins of one isolate. In-flight logins are shared within a request, never across
+ * requests. A refusal is cached briefly, since an immediate retry would only fill the provider's
+ * log. Outages are not cached.
  */
 export class KeptLogins {
   readonly #now: () => number
   readonly #settled = new Cache<RegistryCredential | AdmissionError>(MAX_KEPT_TOKENS)
-  /** By the signal of the request, which ends with it. */
+  /** Keyed by the request's signal, so entries are collected with the request. */
   readonly #underWay = new WeakMap<AbortSignal, Map<string, Promise<RegistryCredential>>>()
 
   constructor(now: () => number) {
     this.#now = now
   }
 
-  /** The credential under a key, or what `obtain` gives or throws. */
+  /** Returns the cached credential, or calls `obtain`. */
   async get(
     key: string,
     signal: AbortSignal,

@@ -10,14 +10,14 @@ import {
   type RegistryObject,
 } from '#shared/registry/json-object.ts'
 
-/** Posts to a provider's own endpoint and gives the JSON object of its 200. */
+/** POSTs to a cloud provider's endpoint and returns the JSON object of a 200 response. */
 export type CloudCall = (
   url: string,
   post: NonNullable<GuardedRequest['post']>,
   signal: AbortSignal,
 ) => Promise<RegistryObject>
 
-/** Answers with status 400 that pass by themselves. */
+/** Error codes that are transient although they come with status 400. */
 const PASSING: ReadonlySet<string> = new Set([
   'ThrottlingException',
   'TooManyRequestsException',
@@ -28,9 +28,9 @@ const PASSING: ReadonlySet<string> = new Set([
 ])
 
 /**
- * A CloudCall with the guards of registry calls: public hosts over HTTPS only, no redirect, bounded in time and size, tried again once.
- * Throws `REGISTRY_UNAUTHORIZED` when the provider says no, `REGISTRY_THROTTLED` or `REGISTRY_UNREACHABLE` when it says nothing that
- * counts.
+ * A CloudCall with the guards of registry calls: public hosts over HTTPS only, no redirect, bounded
+ * in time and size, tried again once. Throws `REGISTRY_UNAUTHORIZED` when the provider refuses,
+ * `REGISTRY_THROTTLED` or `REGISTRY_UNREACHABLE` when it gives no usable response.
  */
 export function createCloudCall(options: { fetch: FetchPort; now: () => number }): CloudCall {
   const fetch = createGuardedFetch({
@@ -44,7 +44,7 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
     const what = `POST ${url.host}${url.pathname}`
     const { status, body } = await fetch(
       { url, post, maxBytes: MAX_TOKEN_BYTES },
-      // The caller holds one of its request's connections.
+      // No limit here: the caller already holds one of the request's connection slots.
       { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
     )
     const answer = read(body, what)
@@ -57,7 +57,10 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
   }
 }
 
-/** A member that has to be a text that can stand in a header. Throws `REGISTRY_UNREACHABLE`: whatever answered is not the provider. */
+/**
+ * Reads a token that must be a valid header value. Otherwise throws `REGISTRY_UNREACHABLE`, since
+ * the response cannot have come from the provider.
+ */
 export function tokenIn(answer: RegistryObject, name: string, what: string): string {
   const value = field(answer, name)
   if (typeof value === 'string' && /^[\x21-\x7e]+$/.test(value)) return value
@@ -79,7 +82,10 @@ function read(body: Uint8Array, what: string): RegistryObject | undefined {
   }
 }
 
-/** The code of an error as AWS (`__type`), OAuth 2 (`error`) or a registry (`errors`) writes it. Prose could hold anything and stays out. */
+/**
+ * The error code in an AWS (`__type`), OAuth 2 (`error`) or registry (`errors`) response. Free text
+ * could contain anything and is omitted.
+ */
 function errorOf(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
   const first = Array.isArray(errors) && isObject(errors[0]) ? field(errors[0], 'code') : undefined

@@ -4,20 +4,19 @@ import { GOOGLE_ASSERTION_TTL_MS } from '#shared/limits.ts'
 import type { Login } from './cache.ts'
 import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
 
-/** What logins to Google's registries are made with. */
 export interface GoogleOptions {
   call: CloudCall
   /** Epoch milliseconds. */
   now: () => number
   /** JSON of a service account's key. */
   key: string
-  /** The variable it is from. */
+  /** The name of the variable that holds the key, for messages. */
   variable: string
 }
 
-/** Whatever a key file names: the assertion is for Google and nobody else. */
+/** The key file's `token_uri` is ignored, so that assertions go only to Google. */
 const TOKEN_URL = 'https://oauth2.googleapis.com/token'
-/** Reading only, by the names that Artifact Registry and Container Registry know. */
+/** Read-only scopes for Artifact Registry and Container Registry. */
 const SCOPES =
   'https://www.googleapis.com/auth/cloud-platform.read-only https://www.googleapis.com/auth/devstorage.read_only'
 
@@ -48,7 +47,7 @@ interface Account {
   privateKey: string
 }
 
-/** What other files that Google hands out would need. */
+/** Why other types of Google credential file are unsupported. */
 const OTHER_TYPES: Readonly<Record<string, string>> = {
   external_account:
     'workload identity federation, which asks a metadata server or reads a file; neither is there in a function',
@@ -108,7 +107,7 @@ async function importKey(pem: string, variable: string): Promise<CryptoKey> {
     if (der === undefined || der.length === 0) throw new TypeError('no PEM')
     return await crypto.subtle.importKey('pkcs8', der, algorithm, false, ['sign'])
   } catch {
-    // Nothing of the cause is passed on: it is about a private key.
+    // Drop the cause, which could reveal parts of the private key.
     throw invalid(variable, 'has no RSA key in PKCS#8 (PEM) as private_key')
   }
 }

@@ -1,7 +1,10 @@
-/** Providers that are asked for a login when a registry of theirs is. */
+/** Providers that issue logins for the registries they operate. */
 export type LoginProvider = 'amazon' | 'azure' | 'google' | 'github'
 
-/** Where an ECR registry's logins are given out: fixed by the name of the registry, so that no request is signed for anywhere else. */
+/**
+ * The API that issues an ECR login. It is derived from the registry's name, so no request is signed
+ * for another host.
+ */
 export interface EcrEndpoint {
   /** `api.ecr.eu-central-1.amazonaws.com`. */
   host: string
@@ -13,12 +16,12 @@ const ECR =
   /^\d{12}\.dkr\.ecr(-fips)?\.([a-z]{2}(?:-[a-z]{2,12}){1,3}-\d{1,2})\.amazonaws\.com(\.cn)?$/
 
 /**
- * The endpoint behind an ECR registry, or undefined when the host is none. One login is good for every account whose policies let the
- * caller in, so the account of the host is not asked for.
+ * The endpoint for an ECR registry, or undefined for other hosts. The account id is ignored: one
+ * login works for every account that grants the caller access.
  */
 export function ecrEndpoint(host: string): EcrEndpoint | undefined {
   if (host === 'public.ecr.aws') {
-    // The only region where it can be asked.
+    // ECR Public issues tokens only in this region.
     const region = 'us-east-1'
     return { host: `api.ecr-public.${region}.amazonaws.com`, region, service: 'ecr-public' }
   }

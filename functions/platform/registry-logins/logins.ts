@@ -14,11 +14,11 @@ import { KeptLogins, type Login } from './cache.ts'
 import { createCloudCall } from './cloud.ts'
 import { ecrEndpoint, isHostOf } from './hosts.ts'
 
-/** Logins to registries as the config has them. */
+/** The registry credentials that the config defines. */
 export interface RegistryLogins {
-  /** Those of the registries: hosts and docker configs first, then providers. */
+  /** The default look-up: host entries and docker configs first, then providers. */
   credentials: CredentialsPort
-  /** Those that a policy names, Secrets first. A host that none of them is for is asked without a login. */
+  /** Only the credentials that a policy names, Secrets first. Other hosts are used anonymously. */
   credentialsFor(names: CredentialNames): CredentialsPort
   /** Registry host → other hosts its token service may be at. */
   tokenHosts: Readonly<Record<string, readonly string[]>>
@@ -34,8 +34,9 @@ interface Provider {
 }
 
 /**
- * The logins of one isolate. What the config has without a provider is read at once, and throws `CONFIG_INVALID` when it is missing or
- * wrong; Secrets and providers are read when a registry needs them, and are then a fault of its calls alone.
+ * The logins of one isolate. Static credentials are read immediately and throw `CONFIG_INVALID` if
+ * missing or invalid. Secrets and providers are read on demand, so their errors fail only the calls
+ * that need them.
  */
 export function registryLogins(
   { credentials, secrets = [] }: Config['registries'],
@@ -67,7 +68,7 @@ export function registryLogins(
   }
 }
 
-/** What the first of the ports has that has something. They are made with the first call, so that what is missing fails calls only. */
+/** Tries ports in order. They are created on first use, so a missing one fails only those calls. */
 function firstOf(make: () => readonly CredentialsPort[]): CredentialsPort {
   let ports: readonly CredentialsPort[] | undefined
   return async (host, repository, signal) => {
@@ -80,7 +81,10 @@ function firstOf(make: () => readonly CredentialsPort[]): CredentialsPort {
   }
 }
 
-/** The login of the provider that runs the registry; of several, one that names it. A provider that fails is never passed over. */
+/**
+ * Logs in through the provider that operates the registry, preferring an entry that lists the host.
+ * There is no fallback if it fails.
+ */
 function portOf(providers: readonly Provider[]): CredentialsPort {
   return async (host, _repository, signal) => {
     const name = host.toLowerCase()
@@ -92,7 +96,7 @@ function portOf(providers: readonly Provider[]): CredentialsPort {
   }
 }
 
-/** Each provider's code is a module that a deployment without it never loads. */
+/** Provider modules are imported lazily, so deployments load only those they use. */
 function providersOf(sources: readonly ProviderSource[], platform: Platform): Provider[] {
   const { env, hash, now = Date.now } = platform
   const kept = new KeptLogins(now)
@@ -135,7 +139,7 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
   }))
 }
 
-/** The role of the function. Without one in the environment that of the platform; throws `CONFIG_INVALID` when there is none. */
+/** AWS credentials from the environment, or else from the platform. Throws `CONFIG_INVALID`. */
 async function awsCredentialsOf(platform: Platform): Promise<AwsCredentials> {
   const found = awsCredentials(platform.env) ?? (await platform.awsCredentials?.())
   if (found !== undefined) return found

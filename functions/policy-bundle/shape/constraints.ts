@@ -1,7 +1,7 @@
 import type { LabelSelector, MatchConstraints, ResourceRule } from '#shared/policy/types.ts'
 import { among, isObject, type ShapeGuard } from './guards.ts'
 
-/** Names each member once, so that the compiler asks for what is added. */
+/** One guard per field, so that adding a field to `T` without a guard is a type error. */
 type Members<T> = Readonly<Record<keyof T, ShapeGuard>>
 
 const isText: ShapeGuard = (value) => typeof value === 'string'
@@ -14,7 +14,7 @@ const optional =
   (value) =>
     value === undefined || check(value)
 
-/** An object of these members and no other: one more may say what a policy is not about. */
+/** An object with only these fields. An unknown one might change the policy's scope. */
 function objectOf<T>(members: Members<T>): ShapeGuard {
   const checks = new Map<string, ShapeGuard>(Object.entries(members))
   return (value) => {
@@ -49,7 +49,7 @@ const isRule = objectOf<ResourceRule>({
   scope: optional(among('Cluster', 'Namespaced', '*')),
 })
 
-/** True for constraints as the compiler of this version makes them: nothing looks at them before a request comes. */
+/** True for well-formed compiled constraints. Nothing else checks them before the first request. */
 export const isConstraints: ShapeGuard = objectOf<MatchConstraints>({
   resourceRules: listOf(isRule),
   excludeResourceRules: listOf(isRule),

@@ -9,7 +9,7 @@ const isSeconds: ShapeGuard = (value) => Number.isInteger(value)
 const isActions: ShapeGuard = (value) =>
   Array.isArray(value) && value.length > 0 && value.every(among('Deny', 'Audit', 'Warn'))
 
-/** Names each once, so that the compiler asks for what is added. */
+/** A record, so that a new attestor kind is a type error until it is listed. */
 const ATTESTOR_KINDS: Readonly<Record<PolicyAttestor['kind'], true>> = {
   'cosign-key': true,
   'cosign-keyless': true,
@@ -25,7 +25,7 @@ const isAttestors: ShapeGuard = (value) =>
     return typeof kind === 'string' && Object.hasOwn(ATTESTOR_KINDS, kind)
   })
 
-/** What every compiled policy has. */
+/** The required fields of a compiled policy. */
 const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
   kind: among('ImageValidatingPolicy', 'NamespacedImageValidatingPolicy'),
   apiVersion: isText,
@@ -50,7 +50,7 @@ const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
   exceptions: isList,
 }
 
-/** What it may have. Policies about files, which have a `mode`, are in no deployment. */
+/** The optional fields. `mode` is excluded because JSON mode policies are never deployed. */
 const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, ShapeGuard>> = {
   namespace: isText,
   autogen: among('defaults', 'cronjobs'),
@@ -62,7 +62,10 @@ type Required = {
   [K in keyof CompiledPolicy]-?: undefined extends CompiledPolicy[K] ? never : K
 }[keyof CompiledPolicy]
 
-/** What about a policy is not as the compiler of this version makes them, or undefined. Its expressions show when they are planned. */
+/**
+ * How a policy deviates from this version's compiled format, if it does. Expressions are checked
+ * later, when they are planned.
+ */
 export function policyFault(policy: object): string | undefined {
   const members = new Map<string, unknown>(Object.entries(policy))
   for (const [name, check] of Object.entries(MEMBERS)) {

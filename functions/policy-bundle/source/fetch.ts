@@ -8,8 +8,9 @@ import { s3Request } from './s3.ts'
 import type { FetchContext, Fetched, StoreRequest } from './types.ts'
 
 /**
- * The file as it is stored now, or that it is still the one of this ETag. Throws `POLICY_BUNDLE_UNAVAILABLE` when there is no answer that
- * counts, redirects among them, and `POLICY_BUNDLE_REFUSED` for a file that is too large.
+ * Fetches the policy bundle unless it still has this ETag. Throws `POLICY_BUNDLE_UNAVAILABLE`
+ * without a usable response, including on redirects, and `POLICY_BUNDLE_REFUSED` if it is too
+ * large.
  */
 export async function fetchBundle(
   { source }: Pick<PolicyBundleConfig, 'source'>,
@@ -69,14 +70,14 @@ const HINTS: Readonly<Record<number, string>> = {
   403: ' (S3 answers so for what is not there, too, unless the bucket may be listed)',
 }
 
-/** It goes out again as a header, so it has to be one. */
+/** Accepts only a well-formed ETag, because it is sent back in `If-None-Match`. */
 export function usableEtag(text: string | null): string | undefined {
   const isEtag =
     text !== null && text.length <= MAX_ETAG_CHARS && /^(W\/)?"[\x21\x23-\x7e]*"$/.test(text)
   return isEtag ? text : undefined
 }
 
-/** Where a bundle is, for messages: no query, and nothing of a login. */
+/** Names a source for messages, without query or credentials. */
 export function nameOf(source: BundleSource): string {
   switch (source.kind) {
     case 'url': {

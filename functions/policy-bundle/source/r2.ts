@@ -3,7 +3,7 @@ import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
 import { refused, unavailable } from '../faults.ts'
 import type { FetchContext, Fetched } from './types.ts'
 
-/** The members we use of an R2 binding. An object without a body is one that the condition kept back. */
+/** The members we use of an R2 binding. The object has no body if the precondition failed. */
 interface Bucket {
   get(
     key: string,
@@ -11,7 +11,7 @@ interface Bucket {
   ): Promise<{ etag: string; size: number; arrayBuffer?: () => Promise<ArrayBuffer> } | null>
 }
 
-/** The same as `fetchBundle` gives, from a bucket that is bound to the Worker. */
+/** `fetchBundle` for an R2 bucket bound to the Worker. */
 export async function readR2(
   { binding, key }: Extract<BundleSource, { kind: 'r2' }>,
   etag: string | undefined,

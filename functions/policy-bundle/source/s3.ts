@@ -36,7 +36,10 @@ function regionOf({ env }: Platform): string | undefined {
   )
 }
 
-/** A bucket is a host of its own, unless the certificate would not fit its name, or the store is another one. */
+/**
+ * Virtual-hosted style, except for custom endpoints and for bucket names with dots, which S3's
+ * wildcard certificate does not cover.
+ */
 function addressOf(
   { bucket, key, endpoint }: S3Source,
   region: string,
@@ -50,7 +53,7 @@ function addressOf(
   return { origin: endpoint ?? `https://${own}`, path: `/${bucket}${object}` }
 }
 
-/** As SigV4 wants it, which is more than `encodeURIComponent` escapes. */
+/** Encodes a key for SigV4, which escapes more than `encodeURIComponent` does. */
 function escaped(key: string): string {
   return key
     .split('/')
