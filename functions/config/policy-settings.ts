@@ -3,7 +3,7 @@ import type { Config } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { parseConfig } from './parse.ts'
-import { knownRegistries } from './registries.ts'
+import { knownRegistries } from './registry-logins.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 /** What a config says about policies: where they are, and how they are read. */

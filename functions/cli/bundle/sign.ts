@@ -1,7 +1,7 @@
 import { createHash, createPrivateKey, type KeyObject } from 'node:crypto'
 import type { SigningAlgorithmSpec } from '@aws-sdk/client-kms'
-import { readText } from '#functions/config/files.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
+import { readText } from '#functions/disk/read.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { describeKmsError } from '#functions/platform/kms/aws-error.ts'
 import { callKms } from '#functions/platform/kms/call.ts'

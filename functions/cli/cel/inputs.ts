@@ -1,4 +1,5 @@
-import { countedFaults, readText } from '#functions/config/files.ts'
+import { countedFaults } from '#functions/disk/faults.ts'
+import { readText } from '#functions/disk/read.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'

@@ -1,6 +1,6 @@
 import { homedir } from 'node:os'
 import path from 'node:path'
-import { readTextIfThere } from '#functions/config/files.ts'
+import { readTextIfThere } from '#functions/disk/read.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
 

@@ -1,6 +1,6 @@
 import path from 'node:path'
-import { toFault } from '#functions/config/files.ts'
 import { parseConfig } from '#functions/config/parse.ts'
+import { toFault } from '#functions/config/policy-files.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { ISSUER, type LocalSigstore, SUBJECT } from '#functions/local/sigstore/authority.ts'

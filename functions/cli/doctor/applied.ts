@@ -1,4 +1,4 @@
-import { readText } from '#functions/config/files.ts'
+import { readText } from '#functions/disk/read.ts'
 import { namedPolicies } from '#functions/door/named-policies.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'

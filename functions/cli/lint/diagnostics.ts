@@ -4,14 +4,14 @@ import {
   type ConfigFiles,
   DEFAULT_CONFIG,
   readConfig,
-  readPolicyFiles,
+  readConfigYaml,
   readPolicySettings,
-  readYaml,
-  type TextFile,
 } from '#functions/config/files.ts'
+import { readPolicyFiles } from '#functions/config/policy-files.ts'
 import type { PolicySettings } from '#functions/config/policy-settings.ts'
 import { loadTrust } from '#functions/config/trust/store.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
+import type { TextFile } from '#functions/disk/read.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -129,7 +129,7 @@ async function deploymentDiagnostics(
 ): Promise<Diagnostic[]> {
   // A policy that failed to load must not be reported again as missing.
   if (read === undefined || faults.length > 0) return []
-  const yaml = await readYaml(file)
+  const yaml = await readConfigYaml(file)
   const error = (where: string, message: string) =>
     toDiagnostic(
       { path: yaml.locate(where), message: `${where}: ${message}` },

@@ -1,4 +1,4 @@
-import type { TextFile } from '#functions/config/files.ts'
+import type { TextFile } from '#functions/disk/read.ts'
 import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import {
   objectsOf,

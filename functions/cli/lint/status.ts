@@ -1,4 +1,4 @@
-import type { TextFile } from '#functions/config/files.ts'
+import type { TextFile } from '#functions/disk/read.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
 import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'

@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { countedFaults, readText, toFault } from '#functions/config/files.ts'
+import { toFault } from '#functions/config/policy-files.ts'
+import { countedFaults } from '#functions/disk/faults.ts'
+import { readText } from '#functions/disk/read.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import { placeOf, readDocuments, type SourceDocument } from '#shared/policy/document/read.ts'
 import {

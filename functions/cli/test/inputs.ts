@@ -1,5 +1,6 @@
 import path from 'node:path'
-import { readPolicyFiles, readText } from '#functions/config/files.ts'
+import { readPolicyFiles } from '#functions/config/policy-files.ts'
+import { readText } from '#functions/disk/read.ts'
 import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'

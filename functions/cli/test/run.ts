@@ -1,4 +1,5 @@
-import { countedFaults, toFault } from '#functions/config/files.ts'
+import { toFault } from '#functions/config/policy-files.ts'
+import { countedFaults } from '#functions/disk/faults.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'

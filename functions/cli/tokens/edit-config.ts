@@ -12,7 +12,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml'
-import type { YamlFile } from '#functions/config/files.ts'
+import type { YamlFile } from '#functions/disk/yaml.ts'
 
 /** One replacement in a text. */
 interface Edit {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
-import { checkConfig, DEFAULT_CONFIG, readYaml } from '#functions/config/files.ts'
+import { checkConfig, DEFAULT_CONFIG, readConfigYaml } from '#functions/config/files.ts'
 import {
   changesOf,
   materialsOf,
@@ -10,7 +10,6 @@ import {
 import {
   metadataFolder,
   type RepositoryState,
-  readIfThere,
   readState,
   stateOf,
 } from '#functions/config/trust/metadata.ts'
@@ -19,6 +18,7 @@ import { type Refreshed, refresh } from '#functions/config/trust/refresh.ts'
 import { publicGoodSeed } from '#functions/config/trust/seed.ts'
 import { concerns } from '#functions/config/trust/store.ts'
 import type { TrustEntry } from '#functions/deployment/config.ts'
+import { readBytesIfThere } from '#functions/disk/read.ts'
 import { writeWhole } from '#functions/disk/write.ts'
 import { equal } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
@@ -102,7 +102,7 @@ async function targetsOf(options: TrustOptions): Promise<Target[]> {
 async function configTargets(file: string | undefined): Promise<Target[]> {
   if (file === undefined && !existsSync(DEFAULT_CONFIG)) return []
   const config = file ?? DEFAULT_CONFIG
-  const { trust: entries = [] } = checkConfig(await readYaml(config))
+  const { trust: entries = [] } = checkConfig(await readConfigYaml(config))
   const from = (name: string) => path.join(path.dirname(config), name)
   return entries.map(({ mirror, trustedRoot, root }: TrustEntry) => ({
     mirror: mirrorOf(mirror),
@@ -125,7 +125,7 @@ async function online(
     return { mirror, file, ...refreshed, changes: [], metadata, notes: [] }
   }
   const { trustedRoot, state, keep } = refreshed
-  const before = await readIfThere(file)
+  const before = await readBytesIfThere(file)
   const isSame = before !== undefined && equal(before, trustedRoot)
   if (!options.check) await keep()
   return {
@@ -155,13 +155,13 @@ async function readable(refreshed: Refreshed): Promise<Refreshed> {
  */
 async function rootOf({ mirror, file, root }: Target): Promise<Uint8Array> {
   if (root !== undefined) {
-    const bytes = await readIfThere(root)
+    const bytes = await readBytesIfThere(root)
     if (bytes !== undefined && stateOf(bytes, 'root') !== undefined) return bytes
     const found = bytes === undefined ? 'there is no such file' : 'it is no TUF root'
     throw new AdmissionError('CONFIG_INVALID', `root ${root}: ${found}`)
   }
   if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
-  const kept = await readIfThere(path.join(metadataFolder(file), 'root.json'))
+  const kept = await readBytesIfThere(path.join(metadataFolder(file), 'root.json'))
   if (kept !== undefined) return kept
   const message = `${mirror}: its first refresh needs --root, its TUF root from a source you trust`
   throw new AdmissionError('CONFIG_INVALID', message)
@@ -192,7 +192,7 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
 
 /** Reports on the local file without network access. Throws `CONFIG_INVALID` if it is invalid. */
 async function onDisk({ mirror, file }: Target, now: number): Promise<TrustReport> {
-  const bytes = await readIfThere(file)
+  const bytes = await readBytesIfThere(file)
   const metadata = await readState(metadataFolder(file))
   if (bytes === undefined) {
     return {

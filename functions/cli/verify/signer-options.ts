@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { readText } from '#functions/config/files.ts'
+import { readText } from '#functions/disk/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { cosignAttestor, type TrustSources } from '#shared/policy/compile/cosign.ts'
 import type { CosignSpec } from '#shared/policy/document/attestors.ts'

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import path from 'node:path'
-import { readText } from '#functions/config/files.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { readText } from '#functions/disk/read.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 

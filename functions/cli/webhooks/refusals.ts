@@ -1,4 +1,4 @@
-import { countedFaults } from '#functions/config/files.ts'
+import { countedFaults } from '#functions/disk/faults.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 
 /** Collects the errors of all setup steps, so that they are reported together. */

@@ -1,5 +1,5 @@
-import { readText } from '#functions/config/files.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { readText } from '#functions/disk/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { Io } from '../common/io.ts'
 import { hashOf } from '../common/token.ts'

@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { readTextIfThere } from '#functions/config/files.ts'
+import { readTextIfThere } from '#functions/disk/read.ts'
 import { writeWhole } from '#functions/disk/write.ts'
 import { FILE_NAMES, type OutputFile, yamlOf } from './files.ts'
 

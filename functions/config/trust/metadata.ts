@@ -1,7 +1,5 @@
-import { readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { fileReason } from '#functions/disk/file-reason.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { readBytesIfThere } from '#functions/disk/read.ts'
 import { decodeJson } from '#shared/json.ts'
 import { TRUST_STALE_DAYS } from '#shared/limits.ts'
 import { dig } from '#shared/signature/untrusted.ts'
@@ -33,7 +31,7 @@ export const metadataFolder = (trustedRoot: string) => `${trustedRoot.replace(/\
 export async function readState(folder: string): Promise<RepositoryState> {
   const state: RepositoryState = {}
   for (const role of ROLES) {
-    const bytes = await readIfThere(path.join(folder, `${role}.json`))
+    const bytes = await readBytesIfThere(path.join(folder, `${role}.json`))
     const read = bytes && stateOf(bytes, role)
     if (read) state[role] = read
   }
@@ -60,17 +58,3 @@ export function staleness({ timestamp, root }: RepositoryState, now: number): st
   if (!(end + (timestamp ? TRUST_STALE_DAYS * DAY_MS : 0) < now)) return undefined
   return `the metadata it came with ended on ${dayOf(end)}`
 }
-
-/** Bytes of a file, or undefined when there is none. Throws `CONFIG_INVALID` when it cannot be read. */
-export async function readIfThere(file: string): Promise<Uint8Array | undefined> {
-  try {
-    return await readFile(file)
-  } catch (thrown) {
-    if (codeOf(thrown) === 'ENOENT') return undefined
-    throw new AdmissionError('CONFIG_INVALID', `cannot read ${file}: ${fileReason(thrown)}`, {
-      cause: thrown,
-    })
-  }
-}
-
-const codeOf = (thrown: unknown) => (thrown as { code?: string }).code

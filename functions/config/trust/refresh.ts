@@ -2,10 +2,11 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Updater } from 'tuf-js'
+import { readBytesIfThere } from '#functions/disk/read.ts'
 import { writeWhole } from '#functions/disk/write.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createFetcher, type MirrorFetcher } from './fetcher.ts'
-import { metadataFolder, type RepositoryState, ROLES, readIfThere, readState } from './metadata.ts'
+import { metadataFolder, type RepositoryState, ROLES, readState } from './metadata.ts'
 import { TRUSTED_ROOT } from './seed.ts'
 
 /** What to refresh, and from where. */
@@ -51,7 +52,7 @@ async function refreshIn(scratch: string, request: RefreshRequest): Promise<Refr
   // Only the given root is trusted. Metadata from earlier refreshes just sets minimum versions.
   await writeFile(path.join(scratch, 'root.json'), root)
   for (const role of ROLES.slice(1)) {
-    const bytes = await readIfThere(path.join(kept, `${role}.json`))
+    const bytes = await readBytesIfThere(path.join(kept, `${role}.json`))
     if (bytes !== undefined) await writeFile(path.join(scratch, `${role}.json`), bytes)
   }
   // Both are large, and only this command needs them.

@@ -3,13 +3,9 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import {
-  defaultConfig,
-  loadPolicyFolder,
-  readConfig,
-  readPolicyFiles,
-  readText,
-} from '#functions/config/files.ts'
+import { defaultConfig, readConfig } from '#functions/config/files.ts'
+import { loadPolicyFolder, readPolicyFiles } from '#functions/config/policy-files.ts'
+import { readText } from '#functions/disk/read.ts'
 import { MAX_POLICY_BYTES } from '#shared/limits.ts'
 
 let folder: string

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#functions/config/parse.ts'
-import { knownRegistries } from '#functions/config/registries.ts'
+import { knownRegistries } from '#functions/config/registry-logins.ts'
 import { missingVariables } from '#functions/platform/ports.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { AMAZON, AZURE_ENTRY, GITHUB, GOOGLE_ENTRY } from '../platform/registry-logins/setup.ts'

@@ -1,0 +1,53 @@
+import { readFile, stat } from 'node:fs/promises'
+import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
+import { MAX_POLICY_BYTES } from '#shared/limits.ts'
+import { fileReason } from './file-reason.ts'
+
+/** A file's contents, with its path as the operator wrote it. */
+export interface TextFile {
+  file: string
+  text: string
+}
+
+/** Text of one file. Throws with the given code when it cannot be read, is too large, or is not UTF-8. */
+export async function readText(
+  file: string,
+  code: ErrorCode,
+  maxBytes: number = MAX_POLICY_BYTES,
+): Promise<TextFile> {
+  try {
+    const { size } = await stat(file)
+    if (size > maxBytes) {
+      throw new AdmissionError(code, `${file} has ${size} bytes; at most ${maxBytes} are read`)
+    }
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(await readFile(file))
+    return { file, text }
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) throw thrown
+    throw new AdmissionError(code, `cannot read ${file}: ${fileReason(thrown)}`, { cause: thrown })
+  }
+}
+
+/** Text of one file, or undefined where there is none. Throws `CONFIG_INVALID` when it cannot be read. */
+export async function readTextIfThere(file: string): Promise<string | undefined> {
+  try {
+    return await readFile(file, 'utf8')
+  } catch (thrown) {
+    const { code } = thrown as { code?: string }
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
+    const message = `cannot read ${file}: ${fileReason(thrown)}`
+    throw new AdmissionError('CONFIG_INVALID', message, { cause: thrown })
+  }
+}
+
+/** Bytes of a file, or undefined when there is none. Throws `CONFIG_INVALID` when it cannot be read. */
+export async function readBytesIfThere(file: string): Promise<Uint8Array | undefined> {
+  try {
+    return await readFile(file)
+  } catch (thrown) {
+    if ((thrown as { code?: string }).code === 'ENOENT') return undefined
+    throw new AdmissionError('CONFIG_INVALID', `cannot read ${file}: ${fileReason(thrown)}`, {
+      cause: thrown,
+    })
+  }
+}

@@ -1,0 +1,102 @@
+import {
+  type Document,
+  isAlias,
+  isNode,
+  LineCounter,
+  parseDocument,
+  visit,
+  type YAMLParseError,
+} from 'yaml'
+import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { MAX_YAML_ALIASES } from '#shared/limits.ts'
+import { countedFaults } from './faults.ts'
+import { fileReason } from './file-reason.ts'
+import { readText, type TextFile } from './read.ts'
+
+/** A YAML syntax error and its offset. */
+interface YamlSyntaxFault {
+  offset: number
+  message: string
+}
+
+/** Replacements for parser messages that are written for programmers. */
+const FIXES: { readonly [Code in YAMLParseError['code']]?: string } = {
+  DUPLICATE_KEY: 'this key stands here twice: keep one',
+  MULTIPLE_DOCS: 'a second document begins here: a config is one',
+  TAB_AS_INDENT: 'a tab indents this line: use spaces',
+}
+
+/** Everything that keeps a document from being read, aliases without an anchor included. */
+function yamlFaults(document: Document): YamlSyntaxFault[] {
+  const faults = document.errors.map(({ code, pos, message }) => ({
+    offset: pos[0],
+    message: FIXES[code] ?? message,
+  }))
+  if (faults.length > 0) return faults
+  visit(document, {
+    Alias: (_, alias) => {
+      if (isAlias(alias) && alias.resolve(document) === undefined) {
+        const message = 'there is no anchor of this name above'
+        faults.push({ offset: alias.range?.[0] ?? 0, message })
+      }
+    },
+  })
+  return faults
+}
+
+/** A parsed YAML file that maps paths to source positions. */
+export interface YamlFile extends TextFile {
+  document: Document
+  /** `file:line:column` of the node at a path such as `clusters[0].name`, or of the closest one above it. */
+  locate: (path: string) => string
+}
+
+/** A YAML file parsed with comments and positions kept. Throws `CONFIG_INVALID` with the place of every syntax error. */
+export async function readYaml(file: string): Promise<YamlFile> {
+  const { text } = await readText(file, 'CONFIG_INVALID')
+  const lineCounter = new LineCounter()
+  const document = parseDocument(text, { lineCounter, prettyErrors: false })
+  const at = (offset: number) => {
+    const { line, col } = lineCounter.linePos(offset)
+    return `${file}:${line}:${col}`
+  }
+  const faults = yamlFaults(document).map(({ offset, message }) => ({ path: at(offset), message }))
+  if (faults.length > 0) throw configError(file, faults)
+  try {
+    document.toJS({ maxAliasCount: MAX_YAML_ALIASES })
+  } catch (thrown) {
+    throw new AdmissionError('CONFIG_INVALID', `${file}: ${fileReason(thrown)}`, { cause: thrown })
+  }
+  return { file, text, document, locate: (where) => at(offsetOf(document, where)) }
+}
+
+/** Adds file positions to an error whose faults are config paths. Other errors pass unchanged. */
+export function located(yaml: YamlFile, thrown: unknown): unknown {
+  if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) return thrown
+  const faults = thrown.faults.map((fault) => locatedFault(yaml, fault))
+  return configError(yaml.file, faults, thrown)
+}
+
+/** Converts a fault at a document path to one at `file:line:column`. */
+export function locatedFault(yaml: YamlFile, { path: where, message }: Fault): Fault {
+  return { path: yaml.locate(where), message: `${where}: ${message}` }
+}
+
+function configError(file: string, faults: readonly Fault[], cause?: unknown): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', `${file}: ${countedFaults(faults)}`, {
+    faults,
+    cause,
+  })
+}
+
+/** Offset of the node at a path, or of the closest ancestor that exists. */
+function offsetOf(document: Document, where: string): number {
+  const steps = [...where.matchAll(/\[(\d+)\]|\["([^"]*)"\]|([^.[\]]+)/g)].map(
+    ([, index, quoted, name]) => (index === undefined ? (quoted ?? name) : Number(index)),
+  )
+  for (let length = steps.length; length > 0; length--) {
+    const node = document.getIn(steps.slice(0, length), true)
+    if (isNode(node) && node.range) return node.range[0]
+  }
+  return document.contents?.range?.[0] ?? 0
+}
