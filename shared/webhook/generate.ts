@@ -10,7 +10,7 @@ import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, entriesFor, type Prepared, preparePolicies } from './entries.ts'
 import { keepingDigests } from './keep-digests.ts'
-import { configurationName, DEFAULT_BASE_NAME, entryNames } from './names.ts'
+import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules } from './rules.ts'
 import { type PolicySource, policySources } from './sources.ts'
@@ -25,7 +25,7 @@ import type {
   WebhookOptions,
   WebhookPhase,
 } from './types.ts'
-import { STATIC_SUFFIX, validateWebhookConfiguration } from './validate.ts'
+import { validateWebhookConfiguration } from './validate.ts'
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
@@ -69,7 +69,7 @@ async function configurationFor(
   policies: readonly Prepared[],
   options: WebhookOptions,
 ): Promise<WebhookConfiguration> {
-  const { baseName = DEFAULT_BASE_NAME, labels, annotations, isStatic } = options
+  const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
   const entries = await entriesFor(policies)
   const names = await entryNames(
     entries.map(({ identity }) => identity),
@@ -87,7 +87,7 @@ async function configurationFor(
     apiVersion: 'admissionregistration.k8s.io/v1',
     kind: phase === 'mutate' ? 'MutatingWebhookConfiguration' : 'ValidatingWebhookConfiguration',
     metadata: {
-      name: `${configurationName(phase, baseName)}${isStatic ? STATIC_SUFFIX : ''}`,
+      name: withStaticSuffix(configurationName(phase, baseName), options),
       labels: { ...inOrder(labels ?? {}) },
       ...(annotations === undefined ? {} : { annotations: inOrder(annotations) }),
     },

@@ -1,4 +1,4 @@
-import { sha256, toHex, utf8 } from '../bytes.ts'
+import { keepDigestsName } from './names.ts'
 import { notOwned } from './owned.ts'
 import type { Webhook, WebhookCondition } from './types.ts'
 import { CONTROLLERS, isAbout, PODS } from './workloads.ts'
@@ -31,7 +31,7 @@ export async function keepingDigests(webhook: Webhook, baseName: string): Promis
   return [
     {
       ...webhook,
-      name: `keep-digests-${toHex(await sha256(utf8(name))).slice(0, 16)}.mutate.${baseName}`,
+      name: await keepDigestsName(name, baseName),
       rules: [...new Set(left.map(({ group }) => group))].map((group) => ({
         apiGroups: [group],
         apiVersions: ['v1'],

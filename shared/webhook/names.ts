@@ -1,6 +1,8 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
+import type { LabelSelector } from '../policy/types.ts'
+import { mergeSelectors } from './selectors.ts'
 import type { PolicySource } from './sources.ts'
-import type { WebhookPhase } from './types.ts'
+import type { WebhookOptions, WebhookPhase } from './types.ts'
 
 /** The default suffix of webhook and configuration names. */
 export const DEFAULT_BASE_NAME = 'countersign.dev'
@@ -111,4 +113,37 @@ function upstream(baseName: string): Style {
     configuration: (phase) =>
       `kyverno-resource-${phase === 'mutate' ? 'mutating' : 'validating'}-webhook-cfg`,
   }
+}
+
+/** The suffix of names in manifest-based admission, reserved for it. */
+export const STATIC_SUFFIX = '.static.k8s.io'
+
+/** The name of the digest-keeping webhook that accompanies a mutating webhook. */
+export async function keepDigestsName(webhookName: string, baseName: string): Promise<string> {
+  return `keep-digests-${toHex(await sha256(utf8(webhookName))).slice(0, 16)}.mutate.${baseName}`
+}
+
+/** The name of an annotation guard, with a hash of its selector unless that is the cluster's. */
+export async function annotationGuardName(
+  namespaceSelector: LabelSelector,
+  options: WebhookOptions,
+): Promise<string> {
+  const own = JSON.stringify(namespaceSelector)
+  const whole = mergeSelectors(undefined, options.namespaceSelector) ?? {}
+  if (own === JSON.stringify(whole)) return 'annotations.countersign.dev'
+  return `annotations-${toHex(await sha256(utf8(own))).slice(0, 8)}.countersign.dev`
+}
+
+/** The name of a webhook's failed-open policy, hashed if the static suffix would not fit. */
+export async function failedOpenName(webhookName: string): Promise<string> {
+  const name = `failed-open.${webhookName}`
+  const room = MAX_NAME_CHARS - STATIC_SUFFIX.length
+  if (name.length <= room) return name
+  const hash = toHex(await sha256(utf8(name))).slice(0, 16)
+  return `failed-open-${hash}.countersign.dev`
+}
+
+/** Appends the suffix that manifest-based admission requires, if the options ask for it. */
+export function withStaticSuffix(name: string, { isStatic }: WebhookOptions): string {
+  return isStatic ? `${name}${STATIC_SUFFIX}` : name
 }

@@ -21,17 +21,21 @@ export function webhookRules(policies: readonly CompiledPolicy[]): WebhookRule[]
         }),
       ),
   )
-  return eachOnce(rules)
+  return distinctRules(rules)
 }
 
-function eachOnce(rules: readonly WebhookRule[]): WebhookRule[] {
+/** The rules without duplicates, sorted by `compare`. The default is Kyverno's order. */
+export function distinctRules(
+  rules: readonly WebhookRule[],
+  compare = compareRules,
+): WebhookRule[] {
   const byText = new Map(rules.map((rule) => [JSON.stringify(rule), rule]))
-  return [...byText.values()].sort(compareRules)
+  return [...byText.values()].sort(compare)
 }
 
 /** Restricts rules to CREATE and UPDATE, the only operations that store an object. */
 export function mutatingRules(rules: readonly WebhookRule[]): WebhookRule[] {
-  return eachOnce(
+  return distinctRules(
     rules.flatMap((rule) => {
       const operations = ['CREATE', 'UPDATE'].filter(
         (each) => rule.operations.includes(each) || rule.operations.includes('*'),
@@ -95,4 +99,18 @@ function compareLists(a: readonly string[], b: readonly string[]): number {
     if (order !== 0) return order
   }
   return 0
+}
+
+/** True if the rule matches UPDATE. */
+export function hasUpdate({ operations }: WebhookRule): boolean {
+  return operations.includes('UPDATE') || operations.includes('*')
+}
+
+/** A rule's resources without subresources, which get no annotations. `pods/*` includes Pods. */
+export function mainResources({ resources }: WebhookRule): string[] {
+  const own = resources.flatMap((entry) => {
+    const [resource = '', subresource] = entry.split('/')
+    return subresource === undefined || subresource === '*' ? [resource] : []
+  })
+  return [...new Set(own)]
 }

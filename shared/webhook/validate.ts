@@ -26,6 +26,7 @@ import {
 } from '../policy/document/shape.ts'
 import { clientConfig } from './client-config.ts'
 import { webhookEnvironment } from './conditions.ts'
+import { STATIC_SUFFIX } from './names.ts'
 
 /** The target API server and how the configuration is delivered to it. */
 export interface ValidateOptions {
@@ -35,9 +36,6 @@ export interface ValidateOptions {
   /** The configuration is a file for manifest-based admission rather than an API object. */
   isStatic?: boolean
 }
-
-/** The suffix of names in manifest-based admission, reserved for it. */
-export const STATIC_SUFFIX = '.static.k8s.io'
 
 /**
  * Validates a MutatingWebhookConfiguration or ValidatingWebhookConfiguration as the API server does
