@@ -1,4 +1,4 @@
-import { UPSTREAM_BASE_NAME } from './names.ts'
+import { KYVERNO_BASE_NAME } from './names.ts'
 import type { WebhookCondition, WebhookOptions } from './types.ts'
 
 /**
@@ -17,6 +17,6 @@ export function bootstrapCondition({
   baseName,
 }: Pick<WebhookOptions, 'excludeBootstrap' | 'baseName'>): WebhookCondition | undefined {
   if (!excludeBootstrap) return undefined
-  const prefix = baseName === UPSTREAM_BASE_NAME ? 'kyverno-' : ''
+  const prefix = baseName === KYVERNO_BASE_NAME ? 'kyverno-' : ''
   return { name: `${prefix}exclude-bootstrap-resources`, expression: NO_BOOTSTRAP }
 }

@@ -2,12 +2,12 @@ import { fromBase64, fromUtf8 } from '../bytes.ts'
 import { isSubdomain } from '../policy/document/names.ts'
 import {
   integer,
+  nonBlank,
   object,
   optional,
   required,
   type Shape,
   text,
-  words,
 } from '../policy/document/shape.ts'
 
 const FORMAT = 'desired format: https://host[/path]'
@@ -72,15 +72,15 @@ function checked(faultsOf: (value: string) => string[]): Shape<string> {
 }
 
 /** Stricter than the API server, which stores any `caBundle` and then fails on every call. */
-function bundleFaults(bundle: string): string[] {
+function caBundleFaults(bundle: string): string[] {
   const bytes = fromBase64(bundle)
   const isPem = bytes !== undefined && fromUtf8(bytes).includes('-----BEGIN CERTIFICATE-----')
   return isPem ? [] : ['Invalid value: must be the base64 of PEM certificates']
 }
 
 const service = object({
-  namespace: required(words),
-  name: required(words),
+  namespace: required(nonBlank),
+  name: required(nonBlank),
   path: optional(checked(servicePathFaults)),
   port: optional(integer(1, 65_535)),
 })
@@ -91,7 +91,7 @@ export function clientConfig(isStatic: boolean) {
     {
       url: optional(checked(urlFaults)),
       service: optional(service),
-      caBundle: optional(checked(bundleFaults)),
+      caBundle: optional(checked(caBundleFaults)),
     },
     ({ url, service: hasService }, path, faults) => {
       if ((url === undefined) === (hasService === undefined)) {

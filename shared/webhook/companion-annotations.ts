@@ -4,7 +4,7 @@ import { type CompanionBinding, type CompanionPolicy, withBinding } from './comp
 import { annotationGuardName, withStaticSuffix } from './names.ts'
 import { distinctRules, hasUpdate, mainResources } from './rules.ts'
 import type { Webhook, WebhookCondition, WebhookOptions, WebhookRule } from './types.ts'
-import { meetGroups } from './versions.ts'
+import { groupsOverlap } from './versions.ts'
 
 /** UPDATE rules that no mutating webhook covers, for one namespace selector. */
 interface UncoveredUpdates {
@@ -41,7 +41,7 @@ function compareAsJson(a: WebhookRule, b: WebhookRule): number {
 /** True if `other` may match the resource. Versions are ignored: the API server converts them. */
 function mayCover(other: WebhookRule, { apiGroups }: WebhookRule, resource: string): boolean {
   return (
-    meetGroups(other.apiGroups, apiGroups) &&
+    groupsOverlap(other.apiGroups, apiGroups) &&
     mainResources(other).some((each) => each === resource || each === '*' || resource === '*')
   )
 }

@@ -10,7 +10,7 @@ import { MAX_MATCH_CONDITIONS } from '../limits.ts'
 import { type AutogenTarget, autogenVariants } from '../policy/compile/autogen.ts'
 import { isQualifiedName } from '../policy/document/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../policy/types.ts'
-import { neverFails } from './certain.ts'
+import { neverFails } from './never-fails.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
 import { mayConvert } from './versions.ts'
@@ -70,16 +70,16 @@ export function offloadedConditions(
     )
     return { isFineGrained: false, conditions: [], notes }
   }
-  const conditions = inOrder(
+  const conditions = selectOffloaded(
     base.matchConditions.map((_, index) => {
-      return wrapped(source, index)
+      return autogenForms(source, index)
     }),
     { base, environment, reserved, notes, reach: reachOf(source) },
   )
   return { isFineGrained: true, conditions, notes }
 }
 
-interface Choosing {
+interface OffloadContext {
   base: CompiledPolicy
   environment: Environment
   reserved: readonly string[]
@@ -119,18 +119,21 @@ function reachOf({ base, variants }: PolicySource): Reach {
  * Selects the conditions to offload, each with all of its autogen forms or not at all. The Pod
  * forms come first, then those of each controller group.
  */
-function inOrder(all: readonly WebhookCondition[][], choosing: Choosing): WebhookCondition[] {
-  const { base, notes } = choosing
-  const taken = new Set(choosing.reserved)
-  const offered = base.matchConditions.map((condition, index): Offered => {
+function selectOffloaded(
+  all: readonly WebhookCondition[][],
+  context: OffloadContext,
+): WebhookCondition[] {
+  const { base, notes } = context
+  const taken = new Set(context.reserved)
+  const candidates = base.matchConditions.map((condition, index): Candidate => {
     const forms = all[index] ?? []
-    const stays = whyItStays(condition, forms, taken, choosing)
+    const stays = whyNotOffloaded(condition, forms, taken, context)
     if (stays === undefined) for (const form of forms) taken.add(form.name)
     return { ...condition, forms, stays }
   })
-  const isPartial = offered.some(({ stays }) => stays !== undefined && stays !== NO_NAMESPACE)
+  const isPartial = candidates.some(({ stays }) => stays !== undefined && stays !== NO_NAMESPACE)
   const chosen: WebhookCondition[][] = []
-  for (const { name, expression, forms, ...each } of offered) {
+  for (const { name, expression, forms, ...each } of candidates) {
     const mayRefuse = isPartial && deniesErrors(base) && !neverFails(expression.ast)
     const stays = each.stays ?? (mayRefuse ? NOT_ALONE : undefined)
     if (stays === undefined) chosen.push(forms)
@@ -140,7 +143,7 @@ function inOrder(all: readonly WebhookCondition[][], choosing: Choosing): Webhoo
   return Array.from({ length: width }, (_, at) => chosen.flatMap((forms) => forms[at] ?? [])).flat()
 }
 
-interface Offered extends CompiledCondition {
+interface Candidate extends CompiledCondition {
   forms: WebhookCondition[]
   /** Why the function alone evaluates it. */
   stays: string | undefined
@@ -152,11 +155,11 @@ const NO_NAMESPACE =
 const NOT_ALONE =
   'where it fails, the API server would also refuse what another one leaves out that stays'
 
-function whyItStays(
+function whyNotOffloaded(
   { expression }: CompiledCondition,
   forms: readonly WebhookCondition[],
   taken: ReadonlySet<string>,
-  { environment, reach }: Choosing,
+  { environment, reach }: OffloadContext,
 ): string | undefined {
   if (readsNamespaceObject(expression.source, environment)) return NO_NAMESPACE
   if (reach.converts && readsResource(expression)) {
@@ -222,14 +225,17 @@ const NO_MACROS: MacroTable = new Map()
 /**
  * The forms of a condition for Pods and each controller group, each guarded by the object's kind.
  */
-function wrapped({ base, variants }: PolicySource, index: number): WebhookCondition[] {
+function autogenForms({ base, variants }: PolicySource, index: number): WebhookCondition[] {
   const condition = base.matchConditions[index]
   if (condition === undefined) return []
   const { name, expression } = condition
   const groups = autogenVariants({ matchConstraints: base.matchConstraints }, NO_MACROS)
   if (groups.length === 0) return [{ name, expression: expression.source }]
   const hasDelete = mayDelete(base)
-  const pods = { name: `autogen-${name}`, expression: implied([POD], expression.source, hasDelete) }
+  const pods = {
+    name: `autogen-${name}`,
+    expression: guardedByKind([POD], expression.source, hasDelete),
+  }
   const controllers = variants.flatMap((variant): WebhookCondition[] => {
     const source = variant.matchConditions[index]?.expression.source
     const wanted = new Set(
@@ -242,7 +248,7 @@ function wrapped({ base, variants }: PolicySource, index: number): WebhookCondit
     return [
       {
         name: `autogen-${variant.autogen}-${name}`,
-        expression: implied(targets, source, hasDelete),
+        expression: guardedByKind(targets, source, hasDelete),
       },
     ]
   })
@@ -262,7 +268,11 @@ function mayDelete({ matchConstraints }: CompiledPolicy): boolean {
  * Builds `!(kind is one of targets) || (condition)`. Policies that match DELETE test
  * `request.kind`: Kyverno's form reads `object`, which is null there, and would always fail.
  */
-function implied(targets: readonly AutogenTarget[], source: string, hasDelete: boolean): string {
+function guardedByKind(
+  targets: readonly AutogenTarget[],
+  source: string,
+  hasDelete: boolean,
+): string {
   const kinds = targets.map(({ group, version, kind }) =>
     hasDelete
       ? `(request.kind.group == '${group}' && request.kind.version == '${version}' && request.kind.kind == '${kind}')`

@@ -91,15 +91,15 @@ export async function entriesFor(policies: readonly Prepared[]): Promise<Entry[]
     const ofRoute = policies.filter(({ source }) => source.route === route)
     const fine = ofRoute.filter(({ isFineGrained }) => isFineGrained)
     const basic = ofRoute.filter(({ isFineGrained }) => !isFineGrained)
-    const hidden = basic.filter((policy) => isHidden(policy, basic))
-    const shared = basic.filter((policy) => !hidden.includes(policy))
-    return [...fine.map(fineEntry), ...basicEntries(shared), ...(await hiddenEntries(hidden))]
+    const shadowed = basic.filter((policy) => isShadowedInGroup(policy, basic))
+    const shared = basic.filter((policy) => !shadowed.includes(policy))
+    return [...fine.map(fineEntry), ...basicEntries(shared), ...(await shadowedEntries(shadowed))]
   })
   return (await Promise.all(entries)).flat()
 }
 
 /** True if the policy is shadowed by another that would share its webhook. */
-function isHidden(policy: Prepared, all: readonly Prepared[]): boolean {
+function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean {
   const { hash, failure, source } = policy
   const forms = formsOf(source)
   if (!mayConvert(forms)) return false
@@ -139,7 +139,7 @@ function basicEntries(policies: readonly Prepared[]): Entry[] {
 }
 
 /** Groups shadowed policies by selectors and rules. */
-async function hiddenEntries(policies: readonly Prepared[]): Promise<Entry[]> {
+async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const byHash = new Map<string, Prepared[]>()
   for (const policy of policies) {
     const text = JSON.stringify([policy.hash, webhookRules(formsOf(policy.source))])

@@ -9,7 +9,7 @@ import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, entriesFor, type Prepared, preparePolicies } from './entries.ts'
-import { keepingDigests } from './keep-digests.ts'
+import { keepDigestsWebhooks } from './keep-digests.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules } from './rules.ts'
@@ -81,21 +81,21 @@ async function configurationFor(
     .filter(({ rules }) => rules.length > 0)
     .sort((a, b) => compareTexts(a.name, b.name))
   const keeping = await Promise.all(
-    (phase === 'mutate' ? webhooks : []).map((each) => keepingDigests(each, baseName)),
+    (phase === 'mutate' ? webhooks : []).map((each) => keepDigestsWebhooks(each, baseName)),
   )
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',
     kind: phase === 'mutate' ? 'MutatingWebhookConfiguration' : 'ValidatingWebhookConfiguration',
     metadata: {
       name: withStaticSuffix(configurationName(phase, baseName), options),
-      labels: { ...inOrder(labels ?? {}) },
-      ...(annotations === undefined ? {} : { annotations: inOrder(annotations) }),
+      labels: { ...sortedByKey(labels ?? {}) },
+      ...(annotations === undefined ? {} : { annotations: sortedByKey(annotations) }),
     },
     webhooks: [...webhooks, ...keeping.flat()],
   }
 }
 
-function inOrder(map: Readonly<Record<string, string>>): Record<string, string> {
+function sortedByKey(map: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareTexts(a, b)))
 }
 

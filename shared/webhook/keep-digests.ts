@@ -1,7 +1,7 @@
 import { keepDigestsName } from './names.ts'
 import { notOwned } from './owned.ts'
 import type { Webhook, WebhookCondition } from './types.ts'
-import { CONTROLLERS, isAbout, PODS } from './workloads.ts'
+import { CONTROLLERS, matchesWorkload, PODS } from './workloads.ts'
 
 function podSpecOf(root: string): string {
   return `${root}.spec.?jobTemplate.spec.template.spec.or(${root}.spec.?template.spec).orValue(${root}.spec)`
@@ -19,12 +19,12 @@ const LOSES_DIGEST: WebhookCondition = {
  * It matches only updates that remove a digest. Without it, applying the same manifest twice
  * restarts Pods, and is rejected for a Job. It fails open, since it enforces nothing.
  */
-export async function keepingDigests(webhook: Webhook, baseName: string): Promise<Webhook[]> {
+export async function keepDigestsWebhooks(webhook: Webhook, baseName: string): Promise<Webhook[]> {
   const { name, rules } = webhook
   const left = [PODS, ...CONTROLLERS].filter(
     (each) =>
-      isAbout(rules, each, ['CREATE']) &&
-      (mayLeaveOutUpdates(webhook) || !isAbout(rules, each, ['UPDATE'])),
+      matchesWorkload(rules, each, ['CREATE']) &&
+      (maySkipImageChanges(webhook) || !matchesWorkload(rules, each, ['UPDATE'])),
   )
   if (left.length === 0) return []
   const owned = notOwned(left.filter((each) => each !== PODS))
@@ -49,7 +49,7 @@ export async function keepingDigests(webhook: Webhook, baseName: string): Promis
  * True if a condition reads the operation, the user or the old object. Comparing specs is exempt,
  * as that never skips an image change. A false positive costs one call.
  */
-function mayLeaveOutUpdates({ matchConditions = [] }: Webhook): boolean {
+function maySkipImageChanges({ matchConditions = [] }: Webhook): boolean {
   return matchConditions.some(
     ({ expression }) =>
       /operation|userInfo/.test(expression) ||

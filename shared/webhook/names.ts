@@ -7,7 +7,7 @@ import type { WebhookOptions, WebhookPhase } from './types.ts'
 /** The default suffix of webhook and configuration names. */
 export const DEFAULT_BASE_NAME = 'countersign.dev'
 /** The base name that selects Kyverno's naming scheme. */
-export const UPSTREAM_BASE_NAME = 'kyverno.svc'
+export const KYVERNO_BASE_NAME = 'kyverno.svc'
 
 /** The maximum length of a DNS subdomain. */
 const MAX_NAME_CHARS = 253
@@ -22,7 +22,7 @@ export interface EntryIdentity {
 }
 
 /** A naming scheme for webhooks and their configurations. */
-interface Style {
+interface NamingScheme {
   /** `tail` is a hash, given when the plain name would collide or be too long. */
   name: (identity: EntryIdentity, phase: WebhookPhase, tail?: string) => string
   configuration: (phase: WebhookPhase) => string
@@ -37,7 +37,7 @@ export async function entryNames(
   phase: WebhookPhase,
   baseName: string,
 ): Promise<string[]> {
-  const { name } = styleOf(baseName)
+  const { name } = schemeOf(baseName)
   const names = entries.map((entry) => name(entry, phase))
   const hashed = new Set<number>()
   // Repeat, because a hashed name can collide with another policy's plain name.
@@ -60,7 +60,7 @@ function isTwiceIn(names: readonly string[], text: string): boolean {
 
 /** `metadata.name` of a configuration. */
 export function configurationName(phase: WebhookPhase, baseName: string): string {
-  return styleOf(baseName).configuration(phase)
+  return schemeOf(baseName).configuration(phase)
 }
 
 async function hashOf({ route, of }: EntryIdentity): Promise<string> {
@@ -68,15 +68,15 @@ async function hashOf({ route, of }: EntryIdentity): Promise<string> {
   return toHex(await sha256(utf8(identity))).slice(0, 2 * SHORT)
 }
 
-function styleOf(baseName: string): Style {
-  return baseName === UPSTREAM_BASE_NAME ? upstream(baseName) : ours(baseName)
+function schemeOf(baseName: string): NamingScheme {
+  return baseName === KYVERNO_BASE_NAME ? kyvernoScheme(baseName) : defaultScheme(baseName)
 }
 
 /**
  * The default scheme: `ivpol-fail-95cb9b4f.mutate.countersign.dev` or
  * `signed-images.ivpol-fail.mutate.countersign.dev`. Adding a policy or selector renames nothing.
  */
-function ours(baseName: string): Style {
+function defaultScheme(baseName: string): NamingScheme {
   return {
     name: ({ route, failure, of }, phase, tail) => {
       const end = `${phase}.${baseName}`
@@ -95,7 +95,7 @@ function ours(baseName: string): Style {
  * Kyverno's scheme, except that namespaced policies always get their own prefix. Sharing one would
  * give two webhooks the same name.
  */
-function upstream(baseName: string): Style {
+function kyvernoScheme(baseName: string): NamingScheme {
   return {
     name: ({ route, failure, of }, phase, tail) => {
       const start = `${route}.${phase}.${baseName}-${failure}`

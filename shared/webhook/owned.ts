@@ -4,7 +4,7 @@ import { exceptionsByMaker, mayTrustControllers } from '../policy/makers.ts'
 import { selectsObjects } from '../policy/update/affected.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
-import { CONTROLLERS, isAbout, PODS, type Workload } from './workloads.ts'
+import { CONTROLLERS, matchesWorkload, PODS, type Workload } from './workloads.ts'
 
 /** The name of the match condition that skips workloads owned by a controller. */
 export const NOT_OWNED = 'countersign.dev/not-owned'
@@ -25,7 +25,9 @@ export function ownedCondition(
   return notOwned(
     CONTROLLERS.filter((workload) => {
       const about = sources.filter(({ base, variants }) =>
-        [base, ...variants].some((form) => isAbout(form.matchConstraints.resourceRules, workload)),
+        [base, ...variants].some((form) =>
+          matchesWorkload(form.matchConstraints.resourceRules, workload),
+        ),
       )
       return about.length > 0 && (phase === 'mutate' || about.every(judgesPods))
     }),
@@ -51,8 +53,8 @@ function judgesPods({ base, variants }: PolicySource): boolean {
   const { resourceRules, excludeResourceRules } = base.matchConstraints
   const unnamed = resourceRules.filter(({ resourceNames = [] }) => resourceNames.length === 0)
   return (
-    isAbout(unnamed, PODS, ['CREATE']) &&
-    !isAbout(excludeResourceRules, PODS, ['CREATE']) &&
+    matchesWorkload(unnamed, PODS, ['CREATE']) &&
+    !matchesWorkload(excludeResourceRules, PODS, ['CREATE']) &&
     !selectsObjects(base) &&
     !mayTrustControllers(base) &&
     exceptionsByMaker(base).length === 0 &&

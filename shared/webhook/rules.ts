@@ -1,4 +1,4 @@
-import { isKnownNamespaced } from '../policy/document/impossible.ts'
+import { isKnownNamespaced } from '../policy/document/unmatchable.ts'
 import { type CompiledPolicy, compareTexts, type ResourceRule } from '../policy/types.ts'
 import type { WebhookRule } from './types.ts'
 
@@ -10,7 +10,7 @@ import type { WebhookRule } from './types.ts'
 export function webhookRules(policies: readonly CompiledPolicy[]): WebhookRule[] {
   const rules = policies.flatMap(({ namespace, matchConstraints }) =>
     matchConstraints.resourceRules
-      .flatMap((rule) => (namespace === undefined ? [rule] : boundRules(rule)))
+      .flatMap((rule) => (namespace === undefined ? [rule] : namespacedRules(rule)))
       .map(
         ({ scope = '*', ...rule }): WebhookRule => ({
           apiGroups: sorted(rule.apiGroups),
@@ -50,7 +50,7 @@ export function mutatingRules(rules: readonly WebhookRule[]): WebhookRule[] {
  * filter cluster-scoped objects, so a wildcard rule would make Nodes wait for the webhook.
  * Namespace objects stay in: they are selected by their own labels, so the policy sees its own.
  */
-function boundRules(rule: ResourceRule): ResourceRule[] {
+function namespacedRules(rule: ResourceRule): ResourceRule[] {
   const { scope = '*' } = rule
   if (scope === 'Cluster') return namespacesIn(rule)
   if (scope === 'Namespaced' || isKnownNamespaced(rule)) return [rule]
@@ -64,13 +64,13 @@ function boundRules(rule: ResourceRule): ResourceRule[] {
 function namespacesIn(rule: ResourceRule): ResourceRule[] {
   const { apiGroups, apiVersions } = rule
   const isCore = apiGroups.some((group) => group === '' || group === '*')
-  const isFirst = apiVersions.some((version) => version === 'v1' || version === '*')
+  const isV1 = apiVersions.some((version) => version === 'v1' || version === '*')
   const resources = rule.resources.flatMap((entry) => {
     const [resource, ...subresource] = entry.split('/')
     const isNamespaces = resource === 'namespaces' || resource === '*'
     return isNamespaces ? [['namespaces', ...subresource].join('/')] : []
   })
-  if (!isCore || !isFirst || resources.length === 0) return []
+  if (!isCore || !isV1 || resources.length === 0) return []
   return [{ ...rule, apiGroups: [''], apiVersions: ['v1'], resources }]
 }
 

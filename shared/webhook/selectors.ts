@@ -1,5 +1,5 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
-import { contradiction } from '../policy/document/impossible.ts'
+import { contradiction } from '../policy/document/unmatchable.ts'
 import { NAMESPACE_NAME_LABEL } from '../policy/selector.ts'
 import { type CompiledPolicy, compareTexts, type LabelSelector } from '../policy/types.ts'
 

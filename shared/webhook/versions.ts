@@ -1,4 +1,4 @@
-import { covers, isKnownNamespaced } from '../policy/document/impossible.ts'
+import { covers, isKnownNamespaced } from '../policy/document/unmatchable.ts'
 import type { CompiledPolicy, ResourceRule } from '../policy/types.ts'
 
 /** API groups that serve the same stored objects, and so are equivalent for `matchPolicy`. */
@@ -36,7 +36,10 @@ export function isShadowed(
   return rulesOf(others).some(
     (other) =>
       !rules.some((rule) => covers(rule, other)) &&
-      rules.some((rule) => wantsVersion(rule) && !hasForms(rule, other) && mayMeet(rule, other)),
+      rules.some(
+        (rule) =>
+          wantsVersion(rule) && !coversGroupVersions(rule, other) && mayOverlap(rule, other),
+      ),
   )
 }
 
@@ -48,7 +51,7 @@ function rulesOf(policies: readonly CompiledPolicy[]): ResourceRule[] {
 }
 
 /** True if `rule` includes every group and version of `other`. */
-function hasForms(rule: ResourceRule, other: ResourceRule): boolean {
+function coversGroupVersions(rule: ResourceRule, other: ResourceRule): boolean {
   return hasAll(rule.apiGroups, other.apiGroups) && hasAll(rule.apiVersions, other.apiVersions)
 }
 
@@ -57,26 +60,26 @@ function hasAll(list: readonly string[], items: readonly string[]): boolean {
 }
 
 /** True if both rules may match the same object, possibly in different versions. */
-function mayMeet(rule: ResourceRule, other: ResourceRule): boolean {
+function mayOverlap(rule: ResourceRule, other: ResourceRule): boolean {
   return (
-    meet(rule.operations, other.operations) &&
-    meetGroups(rule.apiGroups, other.apiGroups) &&
-    rule.resources.some((entry) => other.resources.some((each) => meetResources(entry, each)))
+    overlap(rule.operations, other.operations) &&
+    groupsOverlap(rule.apiGroups, other.apiGroups) &&
+    rule.resources.some((entry) => other.resources.some((each) => resourcesOverlap(entry, each)))
   )
 }
 
 /** True if the two lists of API groups may share a resource. */
-export function meetGroups(groups: readonly string[], others: readonly string[]): boolean {
+export function groupsOverlap(groups: readonly string[], others: readonly string[]): boolean {
   const cohabiting = others.flatMap((group) => COHABITING.get(group) ?? [])
-  return meet(groups, others) || meet(groups, cohabiting)
+  return overlap(groups, others) || overlap(groups, cohabiting)
 }
 
-function meet(list: readonly string[], items: readonly string[]): boolean {
+function overlap(list: readonly string[], items: readonly string[]): boolean {
   return list.includes('*') || items.includes('*') || items.some((item) => list.includes(item))
 }
 
-function meetResources(entry: string, other: string): boolean {
+function resourcesOverlap(entry: string, other: string): boolean {
   const [resource = '', subresource = ''] = entry.split('/')
   const [otherResource = '', otherSubresource = ''] = other.split('/')
-  return meet([resource], [otherResource]) && meet([subresource], [otherSubresource])
+  return overlap([resource], [otherResource]) && overlap([subresource], [otherSubresource])
 }

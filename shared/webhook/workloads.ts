@@ -19,7 +19,7 @@ export const CONTROLLERS: readonly Workload[] = [
 ]
 
 /** True if a rule matches the workload itself for one of these operations. */
-export function isAbout(
+export function matchesWorkload(
   rules: readonly ResourceRule[],
   { group, resource }: Workload,
   operations: readonly string[] = ['CREATE', 'UPDATE'],

@@ -14,6 +14,7 @@ import {
   isRecord,
   listOf,
   mapOf,
+  nonBlank,
   type ObjectOf,
   object,
   oneOf,
@@ -23,7 +24,6 @@ import {
   required,
   type Shape,
   text,
-  words,
 } from '#shared/policy/document/shape.ts'
 
 /** The default name of test files. */
@@ -34,7 +34,7 @@ const SIDE_FILE = 'countersign-test.yaml'
 const EXPECTATIONS = ['pass', 'fail', 'skip', 'error', 'warn'] as const
 export type ExpectedStatus = (typeof EXPECTATIONS)[number]
 
-const names = listOf(words)
+const names = listOf(nonBlank)
 
 /** Flags that mark an expected result as belonging to another kind of policy. */
 export const OTHER_FLAGS = [
@@ -57,11 +57,11 @@ const resourceSpec = object({
   resource: optional(text),
   subresource: optional(text),
   namespace: optional(text),
-  name: required(words),
+  name: required(nonBlank),
 })
 
 const resultFields = {
-  policy: required(words),
+  policy: required(nonBlank),
   rule: optional(text),
   ...otherFlags,
   isImageValidatingPolicy: optional(flag),
@@ -89,7 +89,7 @@ const result = object(resultFields, (fields, at, faults) => {
 /** An entry of `results`: the status that a policy should give these resources. */
 export type ExpectedResult = ObjectOf<typeof resultFields>
 
-const namespaceLabels = object({ name: required(words), labels: required(mapOf(text)) })
+const namespaceLabels = object({ name: required(nonBlank), labels: required(mapOf(text)) })
 
 /** The Kyverno CLI's `Values`: namespaces and variables for a test. */
 export const valuesShape = object({
@@ -108,13 +108,13 @@ const testFields = {
   name: optional(text),
   policies: required(names),
   resources: optional(names),
-  jsonPayload: optional(words),
+  jsonPayload: optional(nonBlank),
   exceptions: optional(names),
-  variables: optional(words),
+  variables: optional(nonBlank),
   values: optional(valuesShape),
-  userinfo: optional(words),
+  userinfo: optional(nonBlank),
   clusterResources: optional(names),
-  context: optional(words),
+  context: optional(nonBlank),
   results: optional(listOf(result)),
   checks: optional(refused('checks are not supported: write results')),
   targetResources: optional(anything),
@@ -126,8 +126,8 @@ const testShape = object(testFields)
 const sideFields = {
   apiVersion: required(oneOf('countersign.dev/v1')),
   kind: required(oneOf('TestSettings')),
-  registry: optional(words),
-  now: optional(words),
+  registry: optional(nonBlank),
+  now: optional(nonBlank),
 }
 const sideShape = object(sideFields)
 

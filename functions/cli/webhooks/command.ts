@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { DEFAULT_CONFIG } from '#functions/config/files.ts'
 import { AdmissionError, unreachable } from '#shared/errors.ts'
-import { DEFAULT_BASE_NAME, UPSTREAM_BASE_NAME } from '#shared/webhook/names.ts'
+import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '../common/io.ts'
 import { faultList } from '../common/output.ts'
 import { filesOf, type OutputFile, yamlOf } from './files.ts'
@@ -41,7 +41,7 @@ export function webhooksCommand(cli: Cli): Command {
     )
     .option(
       '--base-name <name>',
-      `what names end in; ${UPSTREAM_BASE_NAME} names all as Kyverno does`,
+      `what names end in; ${KYVERNO_BASE_NAME} names all as Kyverno does`,
       DEFAULT_BASE_NAME,
     )
     .option(

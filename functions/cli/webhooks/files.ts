@@ -1,6 +1,9 @@
 import { unreachable } from '#shared/errors.ts'
-import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/image-review.ts'
-import { admissionConfiguration, serverKubeconfig } from '#shared/webhook/server.ts'
+import {
+  admissionConfiguration,
+  serverKubeconfig,
+} from '#shared/webhook/admission-configuration.ts'
+import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/review-plugin.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'

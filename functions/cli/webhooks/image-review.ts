@@ -4,15 +4,15 @@ import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
 import type { Fault } from '#shared/errors.ts'
 import { reviewNeeds } from '#shared/policy/analysis/image-review-needs.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import type { CallerCredential } from '#shared/webhook/caller.ts'
+import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
+import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
 import {
   REVIEW_PLUGIN,
   type ReviewPluginConfig,
   reviewPluginConfig,
   reviewPluginFaults,
   reviewPluginKubeconfig,
-} from '#shared/webhook/image-review.ts'
-import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
+} from '#shared/webhook/review-plugin.ts'
 import type { SetupOptions } from './options.ts'
 
 /** The configuration that makes the API server's review plugin send image reviews. */

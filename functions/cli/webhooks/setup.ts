@@ -4,11 +4,11 @@ import { type Endpoints, endpointOf, endpointsOf } from '#functions/deployment/e
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Fault } from '#shared/errors.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import type { CallerCredential } from '#shared/webhook/caller.ts'
 import { type Companion, companionPolicies } from '#shared/webhook/companion.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
-import { REVIEW_PLUGIN } from '#shared/webhook/image-review.ts'
-import { UPSTREAM_BASE_NAME } from '#shared/webhook/names.ts'
+import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
+import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
 import { mergeSelectors } from '#shared/webhook/selectors.ts'
 import type {
   GeneratedWebhooks,
@@ -219,7 +219,7 @@ function optionsFor(
     timeouts,
     isStatic: flavour === 'static',
     labels:
-      baseName === UPSTREAM_BASE_NAME
+      baseName === KYVERNO_BASE_NAME
         ? { 'webhook.kyverno.io/managed-by': 'kyverno' }
         : { 'app.kubernetes.io/managed-by': 'countersign', 'countersign.dev/cluster': name },
     // Keeps the admissions enforcer of AKS from rewriting the selectors.

@@ -1,4 +1,4 @@
-import { REVIEW_PLUGIN } from '#shared/webhook/image-review.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
 import type { Io } from '../common/io.ts'
 import { faultList } from '../common/output.ts'

@@ -21,20 +21,20 @@ export function addAttestorNotes(
       addNote(notes, [...path, 'attestors', index, 'cosign', ...field], message)
     }
   }
-  addChosenNotes(spec, path, compiled, notes)
+  addRequesterControlNotes(spec, path, compiled, notes)
 }
 
 /** CEL variables whose content the requester controls. */
-const CHOSEN = ['object', 'oldObject', 'request', 'images']
+const REQUESTER_CONTROLLED = ['object', 'oldObject', 'request', 'images']
 
 /** Warns of attestor expressions that depend on the request. */
-function addChosenNotes(
+function addRequesterControlNotes(
   spec: PolicySpec,
   path: Path,
   compiled: ReadonlyMap<string, CheckedExpression>,
   notes: Faults,
 ): void {
-  const reads = new Reads(CHOSEN)
+  const reads = new Reads(REQUESTER_CONTROLLED)
   for (const { role, name, path: where } of expressionsOf(spec, path)) {
     const ast = compiled.get(formatPath(where))?.ast
     if (ast === undefined) continue

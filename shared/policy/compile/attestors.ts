@@ -48,7 +48,7 @@ export async function attestorsOf(
     } catch (error) {
       if (!(error instanceof AdmissionError)) throw error
       const code = error.code === 'POLICY_UNSUPPORTED' ? error.code : 'POLICY_INVALID'
-      faults.add([...where, ...materialOf(fields, error)], error.message, code)
+      faults.add([...where, ...faultyField(fields, error)], error.message, code)
     }
   }
   return attestors
@@ -137,9 +137,11 @@ function checkNotary({ certs, tsaCerts }: NotaryDraft): void {
 
 /** Validates the literal parts of a draft. `gaps` are the fields that expressions will supply. */
 async function checkCosign(draft: CosignDraft, gaps: readonly string[]): Promise<void> {
-  const isRootAwaited = gaps.includes('trust.root')
+  const isRootFromExpression = gaps.includes('trust.root')
   // `cosignDraft` has already validated the other trust settings, without the root.
-  const trust = isRootAwaited ? { ...draft.trust, ignoreTlog: true, ignoreSct: true } : draft.trust
+  const trust = isRootFromExpression
+    ? { ...draft.trust, ignoreTlog: true, ignoreSct: true }
+    : draft.trust
   switch (draft.kind) {
     case 'cosign-key':
       if (!gaps.includes('key.data')) await checkedCosign(draft)
@@ -166,7 +168,7 @@ function resolveKey(reference: string, { kmsRegion, kmsEndpoints, kmsVault }: Lo
 }
 
 /** The path, within the attestor, of the field that an error is about. */
-function materialOf(fields: AttestorFields, error: AdmissionError): Path {
+function faultyField(fields: AttestorFields, error: AdmissionError): Path {
   if (error instanceof FieldFault) return error.path
   return 'notary' in fields ? ['notary'] : ['cosign', 'key', 'kms']
 }

@@ -174,15 +174,17 @@ async function trustOf(
     ...(insecureIgnoreTlog === true ? { ignoreTlog: true } : {}),
     ...(insecureIgnoreSCT === true ? { ignoreSct: true } : {}),
   }
-  const isAwaited = cosign.trustedRoot?.expression !== undefined
+  const isRootFromExpression = cosign.trustedRoot?.expression !== undefined
   // Validate the root even if no verification will use it.
   await at(['ctlog'], () =>
-    isAwaited ? createTrust({ ...trust, root: EMPTY_ROOT }, { times: 1 }) : createTrust(trust),
+    isRootFromExpression
+      ? createTrust({ ...trust, root: EMPTY_ROOT }, { times: 1 })
+      : createTrust(trust),
   )
   const isPlainKey = keyless === undefined && !isGiven(cosign.certificate?.certChain)
   // A plain key needs no trust material unless a log or timestamp authority must attest the time.
   const isEnough = isPlainKey && insecureIgnoreTlog === true && tsaCertChain === undefined
-  return isEnough && !isAwaited ? undefined : trust
+  return isEnough && !isRootFromExpression ? undefined : trust
 }
 
 /** The trusted root as JSON. Undefined if the policy supplies all trust material itself. */

@@ -82,7 +82,7 @@ function parseTime(written: string): number | undefined {
 const specFields = {
   policyRefs: required(policyRefs, 'must specify at least one policy ref'),
   matchConditions: defaulted(matchConditions, () => []),
-  images: defaulted(listOf(filled(glob)), () => []),
+  images: defaulted(listOf(nonEmpty(glob)), () => []),
   allowedValues: defaulted(listOf(text), () => []),
   reportResult: defaulted(oneOf('skip', 'pass'), () => 'skip' as const),
   expiresAt: optional(time),
@@ -93,7 +93,7 @@ const specFields = {
 type ExceptionSpec = ObjectOf<typeof specFields>
 
 /** Rejects an empty pattern, which matches no image and must be a mistake. */
-function filled(shape: Shape<string>): Shape<string> {
+function nonEmpty(shape: Shape<string>): Shape<string> {
   return (value, path, faults) =>
     value === '' ? faults.add(path, 'Required value') : shape(value, path, faults)
 }

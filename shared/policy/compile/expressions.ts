@@ -58,10 +58,10 @@ export async function compileExpressions(
   const order = new VariableOrder(expressions)
   for (const expression of expressions) {
     const environment = environments.for(expression.role)
-    const isHopeless =
+    const isRejected =
       order.addFaults(expression, faults) ||
       addForbidden(expression, options.forbidden ?? NOTHING, faults)
-    const found = isHopeless ? undefined : await compileOne(expression, environment, faults)
+    const found = isRejected ? undefined : await compileOne(expression, environment, faults)
     if (expression.name !== undefined) environments.add(expression.name, found?.type ?? 'dyn')
     if (found === undefined) continue
     if (expression.name !== undefined) reads.variable(expression.name, found.ast)
@@ -154,8 +154,8 @@ async function compileOne(
   const result = compile(source, environment, allowedTypes === undefined ? {} : { allowedTypes })
   if (!result.ok) {
     // Issues that mention the error type are consequences of another issue.
-    const told = result.issues.filter(({ message }) => !message.includes('!error!'))
-    for (const issue of told.length > 0 ? told : result.issues) {
+    const primary = result.issues.filter(({ message }) => !message.includes('!error!'))
+    for (const issue of primary.length > 0 ? primary : result.issues) {
       addIssue(issue, path, source, faults)
     }
     return undefined

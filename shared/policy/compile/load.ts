@@ -38,9 +38,9 @@ export async function loadPolicies(
   files: readonly PolicyFile[],
   options: LoadOptions = {},
 ): Promise<LoadedPolicies> {
-  const loading = new Loading(options)
-  for (const file of files) await loading.file(file)
-  return loading.result()
+  const loader = new Loader(options)
+  for (const file of files) await loader.file(file)
+  return loader.result()
 }
 
 /** An exception with its source location. */
@@ -50,7 +50,7 @@ interface FoundException {
   object: SourceObject
 }
 
-class Loading {
+class Loader {
   readonly #options: LoadOptions
   readonly #policies: CompiledPolicy[] = []
   readonly #exceptions: FoundException[] = []
@@ -70,7 +70,9 @@ class Loading {
     for (const found of this.#exceptions) this.#addExceptionNotes(found, exceptions)
     const loaded = this.#exceptions.map(({ exception }) => exception)
     const policies = await Promise.all(
-      this.#policies.sort(inOrder).map((policy) => withExceptions(policy, loaded, exceptions)),
+      this.#policies
+        .sort(comparePolicies)
+        .map((policy) => withExceptions(policy, loaded, exceptions)),
     )
     return { policies, faults: this.#faults, warnings: this.#warnings }
   }
@@ -184,7 +186,7 @@ function fileFault(file: string, { message, place }: FileFault): PolicyFault {
 const VARIANTS: readonly CompiledPolicy['autogen'][] = [undefined, 'defaults', 'cronjobs']
 
 /** By key, then variant. */
-function inOrder(a: CompiledPolicy, b: CompiledPolicy): number {
+function comparePolicies(a: CompiledPolicy, b: CompiledPolicy): number {
   return (
     compareTexts(policyKey(a), policyKey(b)) ||
     VARIANTS.indexOf(a.autogen) - VARIANTS.indexOf(b.autogen)

@@ -1,13 +1,13 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { expressionsOf } from '../document/expressions.ts'
-import { addImpossible } from '../document/impossible.ts'
 import type { LoadOptions } from '../document/options.ts'
 import { signaturePredicates } from '../document/predicates.ts'
 import type { SourceObject } from '../document/read.ts'
 import { addRevocationNotes, notaryRevocation } from '../document/revocation.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
 import { addNote, Faults, formatPath, own, type Path } from '../document/shape.ts'
+import { addUnmatchableFaults } from '../document/unmatchable.ts'
 import type { CompiledPolicy, PolicyKind } from '../types.ts'
 import { assemble } from './assemble.ts'
 import { addAttestorNotes } from './attestor-notes.ts'
@@ -51,7 +51,7 @@ export async function compilePolicy(
     revocation: notaryRevocation(value, path, faults) ?? options.notaryRevocation ?? 'skip',
   }
   const builder = { source, specPath, shared, options, compileOptions, faults }
-  addImpossible(document, compiled, specPath, faults)
+  addUnmatchableFaults(document, compiled, specPath, faults)
   const policy = await build(document, compiled, builder)
   if (faults.count > 0 || policy === undefined) return []
   if (spec.evaluation?.admission?.enabled === false) {

@@ -31,7 +31,7 @@ export class VariableOrder {
       (use) => this.#uses.has(use.name) && (use.name === name || !this.#seen.has(use.name)),
     )
     for (const use of early) {
-      const cycle = this.#wayTo(name, use.name)
+      const cycle = this.#pathTo(name, use.name)
       const message =
         cycle === undefined
           ? `variable ${JSON.stringify(use.name)} comes later: a variable sees only those before it`
@@ -42,12 +42,12 @@ export class VariableOrder {
   }
 
   /** The dependency path from `from` to `target`, inclusive. Undefined if there is none. */
-  #wayTo(target: string, from: string, passed = new Set<string>()): string[] | undefined {
+  #pathTo(target: string, from: string, passed = new Set<string>()): string[] | undefined {
     if (from === target) return [from]
     if (passed.has(from)) return undefined
     passed.add(from)
     for (const { name } of this.#uses.get(from) ?? []) {
-      const way = this.#wayTo(target, name, passed)
+      const way = this.#pathTo(target, name, passed)
       if (way !== undefined) return [from, ...way]
     }
     return undefined

@@ -1,5 +1,5 @@
 import type { Attestation } from '../../signature/types.ts'
-import { object, oneKind, optional, required, type Shape, words } from './shape.ts'
+import { nonBlank, object, oneKind, optional, required, type Shape } from './shape.ts'
 
 /** The short names that cosign and Kyverno accept for predicate types. */
 const ALIASES: Readonly<Record<string, string>> = {
@@ -17,7 +17,7 @@ const ALIASES: Readonly<Record<string, string>> = {
 
 /** An alias or a URI. Anything else must be a typo, and would deny every image. */
 const predicateType: Shape<string> = (value, path, faults) => {
-  const type = words(value, path, faults)
+  const type = nonBlank(value, path, faults)
   if (type === undefined || Object.hasOwn(ALIASES, type) || URL.canParse(type)) return type
   const names = Object.keys(ALIASES).join(', ')
   const detail = `must be a URI or one of ${names}`
@@ -27,9 +27,9 @@ const predicateType: Shape<string> = (value, path, faults) => {
 /** One entry of `spec.attestations`, as it is written. */
 export const attestation = object(
   {
-    name: required(words),
+    name: required(nonBlank),
     intoto: optional(object({ type: required(predicateType) })),
-    referrer: optional(object({ type: required(words) })),
+    referrer: optional(object({ type: required(nonBlank) })),
   },
   oneKind('intoto', 'referrer'),
 )

@@ -9,6 +9,7 @@ import {
   listOf,
   listRule,
   mapOf,
+  nonBlank,
   object,
   oneKind,
   optional,
@@ -20,7 +21,6 @@ import {
   type Shape,
   text,
   unsupportedValue,
-  words,
 } from './shape.ts'
 
 /** A parsed entry of `spec.attestors`. */
@@ -51,14 +51,14 @@ export function isGiven(source: TextSource | undefined): source is TextSource {
 }
 
 /** A string. As in Kyverno, an empty one is treated as absent. */
-const filled: Shape<string> = (value, path, faults) => text(value, path, faults) || undefined
+const emptyAsAbsent: Shape<string> = (value, path, faults) => text(value, path, faults) || undefined
 
 /** The source of an expression; empty is absent here as well. */
 const source: Shape<string> = (value, path, faults) =>
   value === '' ? undefined : expression(value, path, faults)
 
 const hashAlgorithm: Shape<HashAlgorithm> = (value, path, faults) => {
-  const name = filled(value, path, faults)
+  const name = emptyAsAbsent(value, path, faults)
   if (name === undefined) return undefined
   if (name === 'sha224') {
     return faults.add(
@@ -74,8 +74,8 @@ const hashAlgorithm: Shape<HashAlgorithm> = (value, path, faults) => {
 
 const key = object(
   {
-    data: optional(filled),
-    kms: optional(filled),
+    data: optional(emptyAsAbsent),
+    kms: optional(emptyAsAbsent),
     hashAlgorithm: optional(hashAlgorithm),
     expression: optional(source),
   },
@@ -90,20 +90,20 @@ const key = object(
 )
 
 const ctlog = object({
-  url: optional(filled),
-  rekorPubKey: optional(filled),
-  ctLogPubKey: optional(filled),
-  tsaCertChain: optional(filled),
+  url: optional(emptyAsAbsent),
+  rekorPubKey: optional(emptyAsAbsent),
+  ctLogPubKey: optional(emptyAsAbsent),
+  tsaCertChain: optional(emptyAsAbsent),
   insecureIgnoreTlog: optional(flag),
   insecureIgnoreSCT: optional(flag),
 })
 
 const identity = object(
   {
-    issuer: optional(filled),
-    issuerRegExp: optional(filled),
-    subject: optional(filled),
-    subjectRegExp: optional(filled),
+    issuer: optional(emptyAsAbsent),
+    issuerRegExp: optional(emptyAsAbsent),
+    subject: optional(emptyAsAbsent),
+    subjectRegExp: optional(emptyAsAbsent),
     subjectExpression: optional(source),
   },
   (fields, path, faults) => {
@@ -124,7 +124,7 @@ const keyless = object({
       if (count === 0) faults.add(path, 'Required value: at least one identity')
     }),
   ),
-  roots: optional(filled),
+  roots: optional(emptyAsAbsent),
   additionalExtensions: optional(mapOf(text)),
 })
 
@@ -134,36 +134,36 @@ const notBoth: Rule = (fields, path, faults) => {
   }
 }
 
-const textSource = object({ value: optional(filled), expression: optional(source) }, notBoth)
+const textSource = object({ value: optional(emptyAsAbsent), expression: optional(source) }, notBoth)
 
 const certificate = object(
   { cert: optional(textSource), certChain: optional(textSource) },
   (fields, path, faults) => {
-    const given = ['cert', 'certChain'].filter((name) => saysSomething(own(fields, name)))
+    const given = ['cert', 'certChain'].filter((name) => hasValueOrExpression(own(fields, name)))
     if (given.length === 0)
       faults.add(path, 'Required value: one of cert and certChain must be set')
   },
 )
 
-function saysSomething(fields: unknown): boolean {
+function hasValueOrExpression(fields: unknown): boolean {
   return isRecord(fields) && (isSet(fields, 'value') || isSet(fields, 'expression'))
 }
 
 const signatureSource = object({
-  repository: optional(filled),
-  tagPrefix: optional(filled),
+  repository: optional(emptyAsAbsent),
+  tagPrefix: optional(emptyAsAbsent),
   // The field is spelled with a capital letter.
-  PullSecrets: optional(listOf(object({ name: required(words) }))),
+  PullSecrets: optional(listOf(object({ name: required(nonBlank) }))),
 })
 
 const tuf = object({
-  mirror: optional(filled),
+  mirror: optional(emptyAsAbsent),
   root: optional(
     object({
       path: optional(
         refused('functions read no files; name the TUF root in the config, or set root.data'),
       ),
-      data: optional(filled),
+      data: optional(emptyAsAbsent),
     }),
   ),
 })
@@ -201,9 +201,9 @@ export type CosignSpec = NonNullable<ReturnType<typeof cosign>>
 
 /** Rejects empty certificates at load time, since nothing could verify against them. */
 const certificates = object(
-  { value: optional(filled), expression: optional(source) },
+  { value: optional(emptyAsAbsent), expression: optional(source) },
   (fields, path, faults) => {
-    if (!saysSomething(fields)) faults.add(path, 'Required value: certificates in PEM')
+    if (!hasValueOrExpression(fields)) faults.add(path, 'Required value: certificates in PEM')
     notBoth(fields, path, faults)
   },
 )
@@ -215,7 +215,7 @@ const notary = object({
 
 const entry = object(
   {
-    name: required(words),
+    name: required(nonBlank),
     cosign: optional(cosign),
     notary: optional(notary),
   },

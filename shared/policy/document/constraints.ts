@@ -7,6 +7,7 @@ import {
   listOf,
   listRule,
   mapOf,
+  nonBlank,
   object,
   oneOf,
   optional,
@@ -15,7 +16,6 @@ import {
   required,
   type Shape,
   text,
-  words,
 } from './shape.ts'
 
 const labelKey = named(isQualifiedName, 'is not a label key')
@@ -63,7 +63,7 @@ export const labelSelector = object({
 })
 
 /** A non-empty list of names in which `*`, if present, is the only entry. */
-export function names(kind: string, item: Shape<string> = words): Shape<string[]> {
+export function names(kind: string, item: Shape<string> = nonBlank): Shape<string[]> {
   return listRule(listOf(item), (items, path, faults, count) => {
     if (count === 0) faults.add(path, 'Required value')
     if (items.length > 1 && items.includes('*')) {
@@ -76,7 +76,7 @@ export function names(kind: string, item: Shape<string> = words): Shape<string[]
 }
 
 /** A rule's resources and subresources. No entry may be covered by a wildcard entry. */
-export const resources = listRule(listOf(words), (items, path, faults, count) => {
+export const resources = listRule(listOf(nonBlank), (items, path, faults, count) => {
   if (count === 0) faults.add(path, 'Required value')
   const clash = (message: string, at: Path = path) =>
     faults.add(at, `Invalid value: ${JSON.stringify(items)}: ${message}`)
@@ -115,7 +115,7 @@ const resourceRule = object({
   apiVersions: required(names('API versions')),
   operations: required(names('operations', oneOf('CREATE', 'UPDATE', 'DELETE', 'CONNECT', '*'))),
   resources: required(resources),
-  resourceNames: optional(listOf(words, { unique: (name) => name })),
+  resourceNames: optional(listOf(nonBlank, { unique: (name) => name })),
   scope: optional(oneOf('Cluster', 'Namespaced', '*')),
 })
 

@@ -1,5 +1,14 @@
 import { CREDENTIAL_PROVIDERS, type CredentialNames } from '../../registry/types.ts'
-import { defaulted, type Faults, flag, listOf, object, oneOf, type Path, words } from './shape.ts'
+import {
+  defaulted,
+  type Faults,
+  flag,
+  listOf,
+  nonBlank,
+  object,
+  oneOf,
+  type Path,
+} from './shape.ts'
 
 /** The registry settings in the operator's config that policies may refer to. */
 export interface KnownRegistries extends CredentialNames {
@@ -13,7 +22,7 @@ const insecure = 'allowInsecureRegistry'
 export const credentials = object({
   [insecure]: defaulted(flag, () => false),
   providers: defaulted(listOf(oneOf(...CREDENTIAL_PROVIDERS)), () => []),
-  secrets: defaulted(listOf(words), () => []),
+  secrets: defaulted(listOf(nonBlank), () => []),
 })
 
 /** Parsed `spec.credentials`. */

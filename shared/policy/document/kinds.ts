@@ -44,11 +44,11 @@ export function kindOf(
     return faults.add([...path, 'apiVersion'], message, 'POLICY_UNSUPPORTED')
   }
   const what = `${kind} of ${apiVersion}`
-  if (ignoreOthers && !isSlip(kind, group)) {
+  if (ignoreOthers && !isTypo(kind, group)) {
     addNote(notes, [...path, 'kind'], `${what} is left out: it is no image policy`)
     return undefined
   }
-  const advice = isSlip(kind, group) ? '' : '; ignoreOtherKinds: true in the config leaves it out'
+  const advice = isTypo(kind, group) ? '' : '; ignoreOtherKinds: true in the config leaves it out'
   return faults.add(
     [...path, 'kind'],
     `${what}: only ${KINDS.slice(0, -1).join(', ')} and ${KINDS.at(-1)} of ${POLICY_GROUP} can be loaded${advice}`,
@@ -61,17 +61,19 @@ function isDocumentKind(kind: string): kind is DocumentKind {
 }
 
 /** True for a loadable kind that is misspelt, in the wrong case, or in the wrong group. */
-function isSlip(kind: string, group: string | undefined): boolean {
+function isTypo(kind: string, group: string | undefined): boolean {
   if (kind === 'PolicyException' && group === OLD_GROUP) return false
-  return KINDS.some((ours) => edits(ours.toLowerCase(), kind.toLowerCase()) <= MAX_SLIPS)
+  return KINDS.some(
+    (ours) => editDistance(ours.toLowerCase(), kind.toLowerCase()) <= MAX_TYPO_EDITS,
+  )
 }
 
 /** The largest edit distance treated as a typo. No other Kyverno kind is this close to ours. */
-const MAX_SLIPS = 3
+const MAX_TYPO_EDITS = 3
 
-/** Levenshtein distance. Results above `MAX_SLIPS` are not exact. */
-function edits(from: string, to: string): number {
-  if (Math.abs(from.length - to.length) > MAX_SLIPS) return Number.POSITIVE_INFINITY
+/** Levenshtein distance. Results above `MAX_TYPO_EDITS` are not exact. */
+function editDistance(from: string, to: string): number {
+  if (Math.abs(from.length - to.length) > MAX_TYPO_EDITS) return Number.POSITIVE_INFINITY
   let row = [...to, ''].map((_, index) => index)
   for (const [index, character] of [...from].entries()) {
     const next = [index + 1]

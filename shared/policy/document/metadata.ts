@@ -5,6 +5,7 @@ import {
   defaulted,
   isRecord,
   mapOf,
+  nonBlank,
   type ObjectOf,
   object,
   optional,
@@ -12,13 +13,12 @@ import {
   required,
   type Shape,
   text,
-  words,
 } from './shape.ts'
 
 /** A name that must satisfy a predicate, with the API server's error wording. */
 export function named(isRight: (name: string) => boolean, what: string): Shape<string> {
   return (value, path, faults) => {
-    const name = words(value, path, faults)
+    const name = nonBlank(value, path, faults)
     if (name === undefined || isRight(name)) return name
     return faults.add(path, `Invalid value: ${JSON.stringify(name)}: ${what}`)
   }

@@ -18,6 +18,7 @@ import {
   isRecord,
   isSet,
   listOf,
+  nonBlank,
   type ObjectOf,
   object,
   oneOf,
@@ -28,7 +29,6 @@ import {
   type Shape,
   text,
   unsupportedValue,
-  words,
 } from './shape.ts'
 
 /** A list of `{name, expression}` with unique names. */
@@ -128,7 +128,7 @@ const specFields = {
   credentials: optional(credentials),
   evaluation: optional(evaluation),
   failurePolicy: defaulted(oneOf('Ignore', 'Fail'), () => 'Fail' as const),
-  images: defaulted(namedExpressions(words), () => []),
+  images: defaulted(namedExpressions(nonBlank), () => []),
   matchConditions: defaulted(matchConditions, () => []),
   matchConstraints: required(matchConstraints, MISSING_CONSTRAINTS),
   matchImageReferences: defaulted(listOf(imageReference), () => []),

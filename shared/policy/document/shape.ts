@@ -56,7 +56,7 @@ export const text: Shape<string> = (value, path, faults) =>
   typeof value === 'string' ? value : wrongType(value, 'string', path, faults)
 
 /** A non-blank string. Reports `Required value` otherwise. */
-export const words: Shape<string> = (value, path, faults) => {
+export const nonBlank: Shape<string> = (value, path, faults) => {
   const string = text(value, path, faults)
   return string?.trim() === '' ? faults.add(path, 'Required value') : string
 }
@@ -216,7 +216,7 @@ function readField(value: unknown, field: Field<unknown>, path: Path, faults: Fa
 /** An unsupported field. An empty list, object or string is tolerated. */
 export function refused(reason: string): Shape<never> {
   return (value, path, faults) =>
-    saysNothing(value) ? undefined : faults.add(path, reason, 'POLICY_UNSUPPORTED')
+    isEmpty(value) ? undefined : faults.add(path, reason, 'POLICY_UNSUPPORTED')
 }
 
 /** Anything at all: a field that is known but that no verdict depends on. */
@@ -236,7 +236,7 @@ export function listRule<T>(
 
 /** True if a field is present and is not null or an empty list, object or string. */
 export function isSet(fields: Record<string, unknown>, name: string): boolean {
-  return isPresent(fields, name) && !saysNothing(own(fields, name))
+  return isPresent(fields, name) && !isEmpty(own(fields, name))
 }
 
 /** True if a field is present and not null, even if it is empty. */
@@ -265,7 +265,7 @@ export function own(value: Record<string, unknown>, name: string): unknown {
   return Object.hasOwn(value, name) ? value[name] : undefined
 }
 
-function saysNothing(value: unknown): boolean {
+function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0
   return value === '' || (isRecord(value) && Object.keys(value).length === 0)
 }

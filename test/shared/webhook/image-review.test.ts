@@ -1,11 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import {
+  admissionConfiguration,
+  serverKubeconfig,
+} from '#shared/webhook/admission-configuration.ts'
+import {
   type ReviewPluginConfig,
   reviewPluginConfig,
   reviewPluginFaults,
   reviewPluginKubeconfig,
-} from '#shared/webhook/image-review.ts'
-import { admissionConfiguration, serverKubeconfig } from '#shared/webhook/server.ts'
+} from '#shared/webhook/review-plugin.ts'
 import type { WebhookTarget } from '#shared/webhook/types.ts'
 
 const URL = 'https://admission.example.com/v1/prod/token/image-review'

@@ -7,7 +7,7 @@ import { type Faults, formatPath, type Path } from './shape.ts'
 const SWITCH = 'to switch a policy off, write evaluation.admission.enabled: false'
 
 /** Adds a fault for each reason why a policy can never match, and so would protect nothing. */
-export function addImpossible(
+export function addUnmatchableFaults(
   { spec, namespace }: PolicyDocument,
   compiled: ReadonlyMap<string, CheckedExpression>,
   path: Path,

@@ -1,7 +1,7 @@
 import type { Fault } from '../errors.ts'
 import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits.ts'
-import { type CallerCredential, userOf } from './caller.ts'
 import { urlFaults } from './client-config.ts'
+import { type CallerCredential, userOf } from './kubeconfig-user.ts'
 
 /** What the review plugin (ImagePolicyWebhook) needs in order to send image reviews. */
 export interface ReviewPluginTarget {
@@ -39,7 +39,7 @@ export const DEFAULT_DENY_TTL_SECONDS = 30
 /** The API server's default. Five attempts take about four seconds in total. */
 const RETRY_BACKOFF_MS = 500
 const MAX_RETRY_BACKOFF_MS = 300_000
-const KEEPS_NOTHING = -1
+const DISABLED = -1
 
 /** The `imagePolicy` block for a cluster. It sets every field explicitly and fails closed. */
 export function reviewPluginConfig({
@@ -50,8 +50,8 @@ export function reviewPluginConfig({
   return {
     kubeConfigFile: `${folder}/${REVIEW_PLUGIN_KUBECONFIG}`,
     // The plugin reads 0 as "use the default".
-    allowTTL: allowTTLSeconds || KEEPS_NOTHING,
-    denyTTL: denyTTLSeconds || KEEPS_NOTHING,
+    allowTTL: allowTTLSeconds || DISABLED,
+    denyTTL: denyTTLSeconds || DISABLED,
     retryBackoff: RETRY_BACKOFF_MS,
     defaultAllow: false,
   }
@@ -93,17 +93,18 @@ export function reviewPluginFaults(policy: ReviewPluginConfig, url: string): Fau
 
 /** The lower bound is exclusive. Fractions are rejected because the field is an integer. */
 function ttlFault(seconds: number): string | undefined {
-  if (seconds === 0 || seconds === KEEPS_NOTHING) return undefined
-  const isKept = Number.isInteger(seconds) && seconds > 1 && seconds <= MAX_IMAGE_REVIEW_TTL_SECONDS
-  return isKept
+  if (seconds === 0 || seconds === DISABLED) return undefined
+  const isValid =
+    Number.isInteger(seconds) && seconds > 1 && seconds <= MAX_IMAGE_REVIEW_TTL_SECONDS
+  return isValid
     ? undefined
     : `valid value is between 1s and 30m0s, got ${goDuration(seconds * 1000)}`
 }
 
 function backoffFault(ms: number): string | undefined {
-  if (ms === 0 || ms === KEEPS_NOTHING) return undefined
-  const isKept = Number.isInteger(ms) && ms > 0 && ms <= MAX_RETRY_BACKOFF_MS
-  return isKept ? undefined : `valid value is between 1ns and 5m0s, got ${goDuration(ms)}`
+  if (ms === 0 || ms === DISABLED) return undefined
+  const isValid = Number.isInteger(ms) && ms > 0 && ms <= MAX_RETRY_BACKOFF_MS
+  return isValid ? undefined : `valid value is between 1ns and 5m0s, got ${goDuration(ms)}`
 }
 
 /** As Go prints a duration of whole milliseconds: `1h0m0s`, `30m1s`, `1.5s`, `250ms`. */

@@ -1,6 +1,6 @@
 import { compareTexts } from '../policy/types.ts'
-import { type CallerCredential, userOf } from './caller.ts'
-import { REVIEW_PLUGIN, type ReviewPluginConfig } from './image-review.ts'
+import { type CallerCredential, userOf } from './kubeconfig-user.ts'
+import { REVIEW_PLUGIN, type ReviewPluginConfig } from './review-plugin.ts'
 import type { WebhookTarget } from './types.ts'
 
 /** Inputs for the API server's admission configuration files. */
