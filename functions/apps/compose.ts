@@ -3,7 +3,7 @@ import type { Deployment } from '#functions/deployment/deployment.ts'
 import { type App, createApp } from '#functions/door/app.ts'
 import { lazyEvents } from '#functions/door/events/lazy.ts'
 import type { Assemble, Flows } from '#functions/door/flows.ts'
-import { UnderWay } from '#functions/door/in-flight.ts'
+import { InFlightReviews } from '#functions/door/in-flight.ts'
 import type { createLive } from '#functions/platform/live.ts'
 import { keyRingFrom, kmsFrom, missingVariables, type Platform } from '#functions/platform/ports.ts'
 import { followBundles } from '#functions/policy-bundle/follow.ts'
@@ -50,7 +50,7 @@ function assembly(config: Config, platform: Platform, live: LiveLoader): Assembl
   const keyRing = keyRingFrom(config, platform, kms)
   const events = lazyEvents(config, platform)
   const metrics = platform.metrics === true && config.metrics !== false
-  const underWay = new UnderWay()
+  const inFlight = new InFlightReviews()
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
   const loaded = new WeakMap<Config['kms'], Live>()
   let context: ContextPorts | undefined
@@ -83,6 +83,6 @@ function assembly(config: Config, platform: Platform, live: LiveLoader): Assembl
     const deployment = { config, policies, hash: id }
     const imageReviews = flows.imageReviews?.({ deployment, isolate, hash })
     const parts = { deployment, engine, imageReviews }
-    return createApp({ ...parts, underWay, maxBodyBytes, now, log, hash, events, metrics })
+    return createApp({ ...parts, inFlight, maxBodyBytes, now, log, hash, events, metrics })
   }
 }

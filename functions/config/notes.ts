@@ -5,7 +5,7 @@ import type { Fault } from '#shared/errors.ts'
  * Warnings about a valid config: clusters that are in audit mode, have expired or share a token.
  */
 export function configNotes({ clusters }: Config, now: number): Fault[] {
-  return [...auditNotes(clusters), ...endNotes(clusters, now), ...tokenNotes(clusters)]
+  return [...auditNotes(clusters), ...expiryNotes(clusters, now), ...tokenNotes(clusters)]
 }
 
 function auditNotes(clusters: readonly ClusterConfig[]): Fault[] {
@@ -15,7 +15,7 @@ function auditNotes(clusters: readonly ClusterConfig[]): Fault[] {
   })
 }
 
-function endNotes(clusters: readonly ClusterConfig[], now: number): Fault[] {
+function expiryNotes(clusters: readonly ClusterConfig[], now: number): Fault[] {
   return clusters.flatMap(({ name, notAfter }, index) => {
     if (notAfter === undefined || Date.parse(notAfter) > now) return []
     const message = `cluster ${name} is unknown since ${notAfter}: remove it, or give it a later end`

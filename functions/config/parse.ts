@@ -20,7 +20,7 @@ export function parseConfig(input: unknown): Config {
     ...faults,
     ...keyFaults(value),
     ...endpointFaults(value),
-    ...keepingFaults(value),
+    ...cacheTtlFaults(value),
     ...mirrorFaults(value),
     ...metadataFaults(value),
     ...providerFaults(value?.registries?.credentials),
@@ -97,7 +97,7 @@ function endpointFaults(document: ConfigDocument | null | undefined): Fault[] {
 }
 
 /** The API server rejects an ImagePolicyWebhook cache TTL of exactly one second. */
-function keepingFaults(document: ConfigDocument | null | undefined): Fault[] {
+function cacheTtlFaults(document: ConfigDocument | null | undefined): Fault[] {
   // Runs on documents with other faults too, whose parts may be anything.
   const clusters: unknown = document?.clusters
   if (!Array.isArray(clusters)) return []

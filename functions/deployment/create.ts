@@ -17,11 +17,11 @@ export async function createDeployment(
 ): Promise<Deployment> {
   const names = new Set(policies.map(policyKey))
   const faults = [
-    ...config.clusters.flatMap((cluster, index) => missing(cluster, index, names)),
+    ...config.clusters.flatMap((cluster, index) => missingPolicies(cluster, index, names)),
     ...config.clusters.flatMap((cluster, index) => missingExceptions(cluster, index, policies)),
-    ...config.clusters.flatMap((cluster, index) => unconnected(cluster, index, policies)),
+    ...config.clusters.flatMap((cluster, index) => missingClusterApi(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => imageReviewFaults(cluster, index, policies)),
-    ...unasked(config, policies),
+    ...missingHttpAccess(config, policies),
   ]
   if (faults.length > 0) {
     const lines = faults.map(({ path, message }) => `${path}: ${message}`)
@@ -41,7 +41,11 @@ export async function hashed(
   return { config, policies, hash }
 }
 
-function missing(cluster: ClusterConfig, index: number, names: ReadonlySet<string>): Fault[] {
+function missingPolicies(
+  cluster: ClusterConfig,
+  index: number,
+  names: ReadonlySet<string>,
+): Fault[] {
   return (cluster.policies ?? []).flatMap((name, at) =>
     names.has(name)
       ? []
@@ -75,7 +79,7 @@ function missingExceptions(
 }
 
 /** Rejects policies that read from a cluster without `api`. They would deny all that they match. */
-function unconnected(
+function missingClusterApi(
   cluster: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
@@ -89,7 +93,7 @@ function unconnected(
     }))
 }
 
-function unasked({ http }: Config, policies: readonly CompiledPolicy[]): Fault[] {
+function missingHttpAccess({ http }: Config, policies: readonly CompiledPolicy[]): Fault[] {
   return needsAmong(policies, 'http').flatMap(({ key, source, path, isNamespaced }) => {
     const where = `policy ${key} (${source}) uses http.* in ${path}`
     if (http === undefined) {

@@ -16,8 +16,8 @@ import type { HashPort, LogPort } from '#shared/ports.ts'
 import { createAuthenticator } from './auth.ts'
 import { type Body, checkBody, readBody } from './body.ts'
 import { type Deadline, type Schedule, schedule, startDeadline, timeLeftMs } from './deadline.ts'
-import type { AfterAnswer, TellEvents } from './events/types.ts'
-import { UnderWay } from './in-flight.ts'
+import type { AfterAnswer, EmitEvents } from './events/types.ts'
+import { InFlightReviews } from './in-flight.ts'
 import { decisionRecord, traceId } from './log.ts'
 import { embeddedMetrics } from './metrics.ts'
 import { namedPolicies } from './named-policies.ts'
@@ -53,9 +53,9 @@ export interface AppOptions {
   log: LogPort
   hash: HashPort
   /** Called for every answered review. */
-  events?: TellEvents | undefined
+  events?: EmitEvents | undefined
   /** The in-flight counter, when it is shared with other apps. */
-  underWay?: UnderWay
+  inFlight?: InFlightReviews
   /** Adds embedded metrics to decision log records. */
   metrics?: boolean
   /** The platform's timer when absent. */
@@ -87,14 +87,14 @@ type AnsweredCall = Call & Partial<Pick<ReviewCall, 'scope' | 'policies'>>
  */
 export function createApp(options: AppOptions): App {
   const app: App = new Hono()
-  const desk = new Desk(options)
+  const handler = new ReviewHandler(options)
   app.get('/livez', (c) => c.text('ok\n'))
   app.get('/readyz', (c) => c.text('ok\n'))
   for (const phase of ['mutate', 'validate'] as const) {
     const flow = options.engine[phase]
     if (flow === undefined) continue
     for (const scope of ['ivpol', 'nivpol'] as const) {
-      const answer = (c: AppContext) => desk.answer(c, { phase, scope, flow })
+      const answer = (c: AppContext) => handler.answer(c, { phase, scope, flow })
       app.post(`/v1/:cluster/:token/${scope}/${phase}`, answer)
       app.post(`/v1/:cluster/:token/${scope}/${phase}/*`, answer)
     }
@@ -102,7 +102,7 @@ export function createApp(options: AppOptions): App {
   const { imageReviews: load } = options
   if (load !== undefined) {
     app.post('/v1/:cluster/:token/image-review', (c) =>
-      desk.answer(c, { phase: 'image-review', load }),
+      handler.answer(c, { phase: 'image-review', load }),
     )
   }
   app.notFound(notFound)
@@ -127,7 +127,7 @@ function notFound(): Response {
 }
 
 /** A call's start and end in epoch milliseconds, its time budget, and its trace id. */
-interface Course {
+interface CallTiming {
   started: number
   ended: number
   timeoutMs: number
@@ -135,15 +135,15 @@ interface Course {
 }
 
 /** Handles the review routes of one app. Holds no per-call state. */
-class Desk {
+class ReviewHandler {
   readonly #options: AppOptions
   readonly #authenticate: ReturnType<typeof createAuthenticator>
   readonly #policies = new Map<ClusterConfig, ClusterPolicies>()
-  readonly #underWay: UnderWay
+  readonly #inFlight: InFlightReviews
 
   constructor(options: AppOptions) {
     this.#options = options
-    this.#underWay = options.underWay ?? new UnderWay()
+    this.#inFlight = options.inFlight ?? new InFlightReviews()
     this.#authenticate = createAuthenticator(
       options.deployment.config.clusters,
       options.now,
@@ -187,14 +187,14 @@ class Desk {
     })
     const deadline = startDeadline(timeoutMs, this.#options.schedule ?? schedule)
     const endsAt = now() + timeoutMs + DEADLINE_RESERVE_MS
-    const leave = this.#underWay.enter(access.cluster, now(), endsAt)
+    const release = this.#inFlight.enter(access.cluster, now(), endsAt)
     try {
-      const refused = leave === undefined ? tooMany(access.cluster) : c.env?.refused
+      const refused = release === undefined ? tooMany(access.cluster) : c.env?.refused
       const { call, answer } = await this.#answerCall(c, access.cluster, route, deadline, refused)
       const trace = traceId(c.req.header('traceparent'))
-      const course: Course = { started, ended: now(), timeoutMs, trace }
-      this.#log(call, answer, course)
-      this.#tell(c, call, answer, course)
+      const timing: CallTiming = { started, ended: now(), timeoutMs, trace }
+      this.#log(call, answer, timing)
+      this.#emit(c, call, answer, timing)
       const isReview = answer.httpStatus === 200
       const type = isReview ? 'application/json' : 'text/plain; charset=utf-8'
       return new Response(answer.text, {
@@ -202,7 +202,7 @@ class Desk {
         headers: { 'content-type': type },
       })
     } finally {
-      leave?.()
+      release?.()
       deadline.stop()
     }
   }
@@ -210,7 +210,7 @@ class Desk {
   #log(
     call: AnsweredCall,
     answer: ReviewAnswer,
-    { started, ended, timeoutMs, trace }: Course,
+    { started, ended, timeoutMs, trace }: CallTiming,
   ): void {
     const { log, hash, deployment, metrics } = this.#options
     log({
@@ -226,11 +226,11 @@ class Desk {
     })
   }
 
-  #tell(
+  #emit(
     c: AppContext,
     { cluster, phase, mode }: Call,
     { request, decision }: ReviewAnswer,
-    { started, ended, timeoutMs, trace }: Course,
+    { started, ended, timeoutMs, trace }: CallTiming,
   ): void {
     const { events, deployment } = this.#options
     if (events === undefined || request === undefined || decision === undefined) return

@@ -29,7 +29,7 @@ export type Authenticator = (credentials: Credentials) => Promise<Authentication
 /** Hash lists are padded to this length, so that timing does not reveal how many are configured. */
 const SLOTS = 2
 /** Padding: a hash with no known preimage. */
-const NOBODY = new Uint8Array(32)
+const DUMMY_HASH = new Uint8Array(32)
 
 interface Tenant {
   config: ClusterConfig
@@ -58,7 +58,7 @@ export function createAuthenticator(
     const hasBearer = bearer !== '' && isAmong(hash.sha256(utf8(bearer)), tenant?.bearer ?? [])
     if (tenant === undefined) return { status: 'refused', refusal: 'cluster' }
     // Parsing a certificate takes observable time, so do it only for callers with a valid token.
-    const isCertified = !hasToken || isKnown(tenant.config.mtls, certificate)
+    const isCertified = !hasToken || hasAcceptedCertificate(tenant.config.mtls, certificate)
     const refusal = firstRefusal([
       ['token', hasToken],
       ['bearer', tenant.config.bearer === undefined || hasBearer],
@@ -90,7 +90,7 @@ function toBytes(hashes: readonly string[]): Bytes[] {
 function isAmong(hash: Bytes, known: readonly Bytes[]): boolean {
   let found = false
   for (let slot = 0; slot < Math.max(SLOTS, known.length); slot++) {
-    const same = equal(hash, known[slot] ?? NOBODY)
+    const same = equal(hash, known[slot] ?? DUMMY_HASH)
     found = (same && slot < known.length) || found
   }
   return found
@@ -104,7 +104,7 @@ function isWithin(text: string | undefined, ranges: readonly AddressRange[] | un
 }
 
 /** True when no certificate is required, or there is one that is in every list. */
-function isKnown(
+function hasAcceptedCertificate(
   mtls: ClusterConfig['mtls'],
   read: (() => ClientCertificate | undefined) | undefined,
 ): boolean {

@@ -16,7 +16,13 @@ import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import type { HashPort } from '#shared/ports.ts'
 import type { ImageReviews } from './app.ts'
 import type { Body } from './body.ts'
-import { type Call, late, type ReviewAnswer, refusal, ruled } from './review.ts'
+import {
+  type Call,
+  finalDecision,
+  type ReviewAnswer,
+  refusal,
+  throwDeadlineExceeded,
+} from './review.ts'
 
 export interface ImageReviewOptions {
   deployment: Deployment
@@ -56,38 +62,41 @@ function grantedTo(cluster: ClusterConfig, deployment: Deployment, hash: HashPor
 async function answerImageReview(decide: DecideImageReview, call: Call): Promise<ReviewAnswer> {
   // An ImageReview has no uid, so generate one for logs and events.
   const uid = crypto.randomUUID()
-  const { request, reached, error } = await reach(decide, call, uid)
-  const decision = ruled(reached, { policySet: call.policySet, mode: call.mode })
+  const { request, reached, error } = await evaluate(decide, call, uid)
+  const decision = finalDecision(reached, { policySet: call.policySet, mode: call.mode })
   // An ImageReview is JSON by construction; interfaces just have no index signature.
   const text = stringifyJson(toImageReview(decision) as unknown as JsonValue)
   return { httpStatus: 200, text, decision, ...(request && { request }), ...(error && { error }) }
 }
 
-interface Reached {
+interface Evaluation {
   /** The synthetic Pod request, if the review could be parsed. */
   request?: AdmissionRequest
   reached: EngineDecision
   error?: AdmissionError
 }
 
-async function reach(
+async function evaluate(
   decide: DecideImageReview,
   { cluster, granted, exceptions, body, deadline, refused }: Call,
   uid: string,
-): Promise<Reached> {
+): Promise<Evaluation> {
   let request: AdmissionRequest | undefined
   try {
     const review = readReview(body)
     request = podRequest(review, uid)
     if (refused !== undefined) throw refused
     const { signal } = deadline
-    const whose = {
+    const engineCall = {
       cluster,
       signal,
       ...(granted && { granted }),
       ...(exceptions && { exceptions }),
     }
-    return { request, reached: await deadline.race(decide(review, uid, whose), late) }
+    return {
+      request,
+      reached: await deadline.race(decide(review, uid, engineCall), throwDeadlineExceeded),
+    }
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'answering an ImageReview')
     return { ...(request && { request }), reached: refusal(error), error }

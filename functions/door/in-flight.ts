@@ -10,7 +10,7 @@ interface Review {
  * platform may drop a request silently when the caller disconnects, so reviews past their deadline
  * are treated as finished.
  */
-export class UnderWay {
+export class InFlightReviews {
   readonly #reviews = new Map<ClusterConfig, Set<Review>>()
 
   /** Takes a slot and returns its release function. Undefined if the cluster is at its limit. */

@@ -69,8 +69,8 @@ export async function answerReview(flow: Flow, call: ReviewCall): Promise<Review
   }
   const { request } = read
   const { decision, error } = await decide(flow, request, call)
-  const told = withUnknownNames(decision, call)
-  return reviewAnswer(request.uid, told, call, { request, ...(error && { error }) })
+  const checked = withUnknownNames(decision, call)
+  return reviewAnswer(request.uid, checked, call, { request, ...(error && { error }) })
 }
 
 const TEXT_STATUS: Partial<Record<ErrorCode, 413 | 415>> = {
@@ -143,7 +143,7 @@ async function decide(
     if (refused !== undefined) throw refused
     // Turns a synchronous throw into a rejection.
     const work = (async () => flow(request, call))()
-    return { decision: await deadline.race(work, late) }
+    return { decision: await deadline.race(work, throwDeadlineExceeded) }
   } catch (thrown) {
     const error = toAdmissionError(thrown, `evaluating the ${phase} phase`)
     return { decision: phase === 'validate' ? refusal(error) : unchanged(error), error }
@@ -151,7 +151,7 @@ async function decide(
 }
 
 /** Throws `DEADLINE_EXCEEDED`. */
-export function late(): never {
+export function throwDeadlineExceeded(): never {
   throw new AdmissionError('DEADLINE_EXCEEDED', 'no verdict within the time the API server gave')
 }
 
@@ -170,7 +170,7 @@ function unchanged(error: AdmissionError): Decision {
 }
 
 /** Applies the cluster's audit mode and adds the policy set annotation. */
-export function ruled(
+export function finalDecision(
   reached: EngineDecision,
   { policySet, mode }: { policySet: string; mode: Call['mode'] | undefined },
 ): EngineDecision {
@@ -185,7 +185,7 @@ function reviewAnswer(
   { phase, policySet, mode }: ReviewCall,
   about: { request?: AdmissionRequest; error?: AdmissionError },
 ): ReviewAnswer {
-  const decision = ruled(reached, { policySet, mode })
+  const decision = finalDecision(reached, { policySet, mode })
   // The result of toReview is JSON by construction; interfaces just have no index signature.
   const review = toReview(uid, decision, phase) as unknown as JsonValue
   return { httpStatus: 200, text: stringifyJson(review), decision, ...about }

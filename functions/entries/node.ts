@@ -49,7 +49,7 @@ export async function startNodeServer(options: NodeServerOptions): Promise<NodeS
       : { createServer: createHttpsServer, serverOptions: { ...tlsOptions(tls), ...timeouts } }),
   }) as Server
   server.keepAliveTimeout = KEEP_ALIVE_MS
-  const underWay = countRequests(server)
+  const inFlight = countRequests(server)
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject)
     server.listen(port, host, resolve)
@@ -59,7 +59,7 @@ export async function startNodeServer(options: NodeServerOptions): Promise<NodeS
     port: (server.address() as AddressInfo).port,
     close: () => {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()))
-      underWay.whenNone(() => server.closeAllConnections())
+      inFlight.whenNone(() => server.closeAllConnections())
       return closed
     },
   }

@@ -7,7 +7,7 @@ import type { Platform } from '#functions/platform/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
-  MAX_POLICY_BUNDLE_LOOKS,
+  MAX_POLICY_BUNDLE_REFRESHES,
   POLICY_BUNDLE_POLL_MS,
   POLICY_BUNDLE_RETRY_MS,
   POLICY_BUNDLE_TIMEOUT_MS,
@@ -64,11 +64,11 @@ class PolicyKeeper implements Keeper {
   /** The time of the last successful refresh, or of the keeper's creation. */
   #confirmedAt: number
   /** The start of the last completed refresh, if any, and the interval until the next. */
-  #looked: { at: number; restMs: number } | undefined
+  #lastRefresh: { at: number; intervalMs: number } | undefined
   /** A running refresh blocks others until this time. */
   #busyUntil = 0
   /** Start times of the initial refreshes, those begun before any has completed. */
-  #first: number[] = []
+  #initialStarts: number[] = []
 
   constructor(options: FollowOptions, settings: PolicyBundleConfig) {
     const { deployment, platform, flows, assemble } = options
@@ -85,20 +85,24 @@ class PolicyKeeper implements Keeper {
     if (request.method !== 'POST') return this.#app().fetch(request, transport)
     const started = this.#now()
     const mustWait = this.#lacksPolicies(started)
-    const look = this.#isDue(started) ? this.#look(started) : undefined
+    const refresh = this.#isDue(started) ? this.#refresh(started) : undefined
     if (mustWait) {
-      if (look !== undefined) await atMost(look, waitMs(request, transport))
-      else if (this.#looked === undefined) await this.#othersLook(waitMs(request, transport))
+      if (refresh !== undefined) await atMost(refresh, waitMs(request, transport))
+      else if (this.#lastRefresh === undefined)
+        await this.#awaitInitialRefresh(waitMs(request, transport))
     }
     const waitedMs = this.#now() - started
     const isStrict = this.#settings.onUnavailable === 'deny'
-    const refused = isStrict && this.#lacksPolicies(this.#now()) ? unprovided() : undefined
+    const refused = isStrict && this.#lacksPolicies(this.#now()) ? policiesUnavailable() : undefined
     // An expired bundle is not named in the answer as what it rests on.
     const app = refused === undefined ? this.#app() : this.#embedded
     const response = await app.fetch(request, { ...transport, waitedMs, refused })
-    if (look !== undefined) {
+    if (refresh !== undefined) {
       const elapsed = this.#now() - started
-      transport?.afterAnswer?.(look, timeLeftMs({ timeout: timeoutOf(request), waitedMs: elapsed }))
+      transport?.afterAnswer?.(
+        refresh,
+        timeLeftMs({ timeout: timeoutOf(request), waitedMs: elapsed }),
+      )
     }
     return response
   }
@@ -115,51 +119,57 @@ class PolicyKeeper implements Keeper {
 
   /** True if there are no valid policies, or only the embedded ones before the first refresh. */
   #lacksPolicies(now: number): boolean {
-    if (this.#settings.onUnavailable === 'embedded') return this.#looked === undefined
+    if (this.#settings.onUnavailable === 'embedded') return this.#lastRefresh === undefined
     return this.#inUse === undefined || this.#isExpired(now)
   }
 
   #isDue(now: number): boolean {
-    if (this.#looked === undefined) return this.#mayBeFirst(now)
-    const { at, restMs } = this.#looked
+    if (this.#lastRefresh === undefined) return this.#mayStartInitial(now)
+    const { at, intervalMs } = this.#lastRefresh
     // A clock that was set back must not block refreshes.
     const busyMs = this.#busyUntil - now
     const isBusy = busyMs > 0 && busyMs <= POLICY_BUNDLE_TIMEOUT_MS
-    return !isBusy && Math.abs(now - at) >= restMs
+    return !isBusy && Math.abs(now - at) >= intervalMs
   }
 
   /**
    * Allows a bounded number of concurrent initial refreshes, since one may be killed silently.
    * Those past their timeout free their slot.
    */
-  #mayBeFirst(now: number): boolean {
-    this.#first = this.#first.filter((began) => Math.abs(now - began) < POLICY_BUNDLE_TIMEOUT_MS)
-    return this.#first.length < MAX_POLICY_BUNDLE_LOOKS
+  #mayStartInitial(now: number): boolean {
+    this.#initialStarts = this.#initialStarts.filter(
+      (began) => Math.abs(now - began) < POLICY_BUNDLE_TIMEOUT_MS,
+    )
+    return this.#initialStarts.length < MAX_POLICY_BUNDLE_REFRESHES
   }
 
   /**
    * Polls until an initial refresh completes or time is up. Workers cannot await other requests.
    */
-  async #othersLook(ms: number): Promise<void> {
+  async #awaitInitialRefresh(ms: number): Promise<void> {
     const { signal } = new AbortController()
-    for (let left = ms; left > 0 && this.#looked === undefined; left -= POLICY_BUNDLE_POLL_MS) {
+    for (
+      let left = ms;
+      left > 0 && this.#lastRefresh === undefined;
+      left -= POLICY_BUNDLE_POLL_MS
+    ) {
       await wait(Math.min(left, POLICY_BUNDLE_POLL_MS), signal)
     }
   }
 
   /** Fetches the policy bundle and switches to it if it is accepted. Never rejects. */
-  async #look(started: number): Promise<void> {
+  async #refresh(started: number): Promise<void> {
     this.#busyUntil = started + POLICY_BUNDLE_TIMEOUT_MS
-    if (this.#looked === undefined) this.#first.push(started)
+    if (this.#lastRefresh === undefined) this.#initialStarts.push(started)
     const outcome = await this.#outcome()
     const isFine = outcome.kind === 'swapped' || outcome.kind === 'current'
     const now = this.#now()
     if (isFine) this.#confirmedAt = now
-    const restMs = this.#settings.refreshSeconds * 1000
+    const intervalMs = this.#settings.refreshSeconds * 1000
     // Measured from the start: Lambda may freeze a refresh until the next invocation.
-    this.#looked = {
+    this.#lastRefresh = {
       at: started,
-      restMs: isFine ? restMs : Math.min(restMs, POLICY_BUNDLE_RETRY_MS),
+      intervalMs: isFine ? intervalMs : Math.min(intervalMs, POLICY_BUNDLE_RETRY_MS),
     }
     this.#busyUntil = 0
     this.#report(outcome, now)
@@ -172,7 +182,7 @@ class PolicyKeeper implements Keeper {
         new AbortController().signal,
         POLICY_BUNDLE_TIMEOUT_MS,
         where,
-        (signal) => this.#find(signal),
+        (signal) => this.#fetchNewer(signal),
       )
       const isSwapped = found !== undefined && this.#swap(found)
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
@@ -182,7 +192,7 @@ class PolicyKeeper implements Keeper {
   }
 
   /** Fetches and checks the policy bundle and builds its app. Undefined if it is already in use. */
-  async #find(signal: AbortSignal): Promise<InUse | undefined> {
+  async #fetchNewer(signal: AbortSignal): Promise<InUse | undefined> {
     const { deployment, platform, flows, assemble } = this.#options
     const { config } = deployment
     const known = this.#inUse
@@ -223,7 +233,7 @@ class PolicyKeeper implements Keeper {
   }
 }
 
-function unprovided(): AdmissionError {
+function policiesUnavailable(): AdmissionError {
   return new AdmissionError(
     'POLICY_BUNDLE_UNAVAILABLE',
     'the policies are not available; the log of the function says why',

@@ -99,17 +99,17 @@ function json(bytes: Uint8Array): { [key: string]: JsonValue } {
 
 function readAudience(value: JsonValue | undefined): Audience {
   const { endpoints, clusters } = isJsonObject(value) ? value : {}
-  if (isTexts(endpoints) && isTexts(clusters)) return { endpoints, clusters }
+  if (isStrings(endpoints) && isStrings(clusters)) return { endpoints, clusters }
   throw refused('it does not say whom it is for')
 }
 
 function readPinned(value: JsonValue): PinnedKeys {
   const { fetchedAt, keys } = isJsonObject(value) ? value : {}
-  const texts = ['keyId', 'region', 'spki', 'keySpec', 'keyUsage']
+  const stringFields = ['keyId', 'region', 'spki', 'keySpec', 'keyUsage']
   const isKey = (key: JsonValue) =>
     isJsonObject(key) &&
-    texts.every((name) => typeof key[name] === 'string') &&
-    isTexts(key.signingAlgorithms)
+    stringFields.every((name) => typeof key[name] === 'string') &&
+    isStrings(key.signingAlgorithms)
   if (typeof fetchedAt === 'string' && Array.isArray(keys) && keys.every(isKey)) {
     // Every field that is used was checked above.
     return { fetchedAt, keys: keys as unknown as PinnedKeys['keys'] }
@@ -121,7 +121,7 @@ function readPolicies(
   packed: JsonValue | undefined,
   roots: JsonValue | undefined,
 ): readonly CompiledPolicy[] {
-  if (!Array.isArray(packed) || !packed.every(isJsonObject) || !isTexts(roots)) {
+  if (!Array.isArray(packed) || !packed.every(isJsonObject) || !isStrings(roots)) {
     throw refused('it holds no list of policies')
   }
   if (packed.length === 0) {
@@ -156,6 +156,6 @@ function isCount(value: JsonValue | undefined): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value > 0
 }
 
-function isTexts(value: JsonValue | undefined): value is string[] {
+function isStrings(value: JsonValue | undefined): value is string[] {
   return Array.isArray(value) && value.every((each) => typeof each === 'string')
 }

@@ -3,8 +3,8 @@ import path from 'node:path'
 import { Command } from 'commander'
 import { checkConfig, DEFAULT_CONFIG, readConfigYaml } from '#functions/config/files.ts'
 import {
+  authoritiesOf,
   changesOf,
-  materialsOf,
   type TrustedAuthority,
 } from '#functions/config/trust/authorities.ts'
 import {
@@ -132,7 +132,7 @@ async function online(
     mirror,
     file,
     status: isSame ? 'unchanged' : options.check ? 'outdated' : 'updated',
-    changes: isSame ? [] : changesOf(materialsIn(before), materialsOf(trustedRoot)),
+    changes: isSame ? [] : changesOf(materialsIn(before), authoritiesOf(trustedRoot)),
     metadata: state,
     notes: concerns(trustedRoot, state, now),
   }
@@ -179,7 +179,7 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
   ])
   const state = stateOf(root, 'root')
   const metadata: RepositoryState = state === undefined ? {} : { root: state }
-  const changes = changesOf([], materialsOf(trustedRoot))
+  const changes = changesOf([], authoritiesOf(trustedRoot))
   return {
     mirror,
     file,
@@ -227,7 +227,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
 function materialsIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
   if (trustedRoot === undefined) return []
   try {
-    return materialsOf(trustedRoot)
+    return authoritiesOf(trustedRoot)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return []
     throw thrown

@@ -39,7 +39,7 @@ const MEMBERS: readonly [string, AuthorityKind][] = [
 ]
 
 /** Lists the authorities of a root that `loadTrustedRoot` has accepted. Throws `JSON_INVALID`. */
-export function materialsOf(trustedRoot: Uint8Array): TrustedAuthority[] {
+export function authoritiesOf(trustedRoot: Uint8Array): TrustedAuthority[] {
   const json = decodeJson(trustedRoot)
   return MEMBERS.flatMap(([member, kind]) =>
     listOf(dig(json, member)).map((each) => read(kind, each)),
@@ -102,7 +102,7 @@ export function changesOf(
 ): Change[] {
   const keyOf = ({ kind, id }: TrustedAuthority) => `${kind} ${id}`
   const old = new Map(before.map((each) => [keyOf(each), each]))
-  const young = new Set(after.map(keyOf))
+  const current = new Set(after.map(keyOf))
   const changes = after.flatMap((each): Change[] => {
     const was = old.get(keyOf(each))
     if (was === undefined) return [{ change: 'added', ...each }]
@@ -110,7 +110,7 @@ export function changesOf(
     const { from, until } = was
     return [{ change: 'validity', ...each, was: { from, ...(until && { until }) } }]
   })
-  const gone = before.filter((each) => !young.has(keyOf(each)))
+  const gone = before.filter((each) => !current.has(keyOf(each)))
   return [...changes, ...gone.map((each): Change => ({ change: 'removed', ...each }))]
 }
 
@@ -119,7 +119,7 @@ export function changesOf(
  * logs and timestamp authorities have.
  */
 export function endedReason(
-  materials: readonly TrustedAuthority[],
+  authorities: readonly TrustedAuthority[],
   now: number,
 ): string | undefined {
   const groups: [string, readonly AuthorityKind[]][] = [
@@ -127,25 +127,27 @@ export function endedReason(
     ['logs and timestamp authorities', ['log', 'timestamp authority']],
   ]
   for (const [name, kinds] of groups) {
-    const end = lastEnd(materials.filter(({ kind }) => kinds.includes(kind)))
+    const end = lastEnd(authorities.filter(({ kind }) => kinds.includes(kind)))
     if (end < now) return `all of its ${name} have ended, the last on ${dayOf(end)}`
   }
   return undefined
 }
 
 /** One message for each kind whose last authority has expired or expires soon. */
-export function endingSoon(materials: readonly TrustedAuthority[], now: number): string[] {
+export function endingSoon(authorities: readonly TrustedAuthority[], now: number): string[] {
   return MEMBERS.flatMap(([, kind]) => {
-    const end = lastEnd(materials.filter((each) => each.kind === kind))
+    const end = lastEnd(authorities.filter((each) => each.kind === kind))
     if (end > now + TRUST_ENDS_SOON_DAYS * DAY_MS) return []
     return [`its last ${kind} ${end < now ? 'ended' : 'ends'} on ${dayOf(end)}`]
   })
 }
 
 /** The latest expiry. Infinity if the list is empty or one entry never expires. */
-function lastEnd(materials: readonly TrustedAuthority[]): number {
-  if (materials.length === 0) return Number.POSITIVE_INFINITY
-  const ends = materials.map(({ until }) => (until === undefined ? Number.NaN : Date.parse(until)))
+function lastEnd(authorities: readonly TrustedAuthority[]): number {
+  if (authorities.length === 0) return Number.POSITIVE_INFINITY
+  const ends = authorities.map(({ until }) =>
+    until === undefined ? Number.NaN : Date.parse(until),
+  )
   return ends.some(Number.isNaN) ? Number.POSITIVE_INFINITY : Math.max(...ends)
 }
 

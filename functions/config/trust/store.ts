@@ -7,7 +7,7 @@ import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
-import { endedReason, endingSoon, materialsOf } from './authorities.ts'
+import { authoritiesOf, endedReason, endingSoon } from './authorities.ts'
 import { metadataFolder, type RepositoryState, readState, staleness, stateOf } from './metadata.ts'
 import { mirrorOf, PUBLIC_GOOD } from './mirror.ts'
 import { publicGoodSeed } from './seed.ts'
@@ -101,7 +101,7 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
   const trustedRoot = await attempt(at('trustedRoot'), faults, async () => {
     const bytes = await readBounded(file, fix)
     await loadTrustedRoot(bytes)
-    const reason = endedReason(materialsOf(bytes), now)
+    const reason = endedReason(authoritiesOf(bytes), now)
     if (reason !== undefined)
       throw new AdmissionError('CONFIG_INVALID', `${file}: ${reason}; ${fix}`)
     return bytes
@@ -134,7 +134,7 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
  */
 export function concerns(trustedRoot: Uint8Array, state: RepositoryState, now: number): string[] {
   const stale = staleness(state, now)
-  return [...endingSoon(materialsOf(trustedRoot), now), ...(stale === undefined ? [] : [stale])]
+  return [...endingSoon(authoritiesOf(trustedRoot), now), ...(stale === undefined ? [] : [stale])]
 }
 
 /** The command line that writes an entry's trusted root. */

@@ -3,13 +3,13 @@ import type { PolicyEvent } from '#shared/report/event.ts'
 /** A failed delivery. The message is our own, as a sink's or platform's could quote a header. */
 export class DeliveryError extends Error {
   /** True when the same delivery may succeed later. */
-  readonly isPassing: boolean
+  readonly isTransient: boolean
   /** After a partial delivery, the events that were not accepted. */
   readonly refused: readonly PolicyEvent[] | undefined
 
-  constructor(message: string, isPassing: boolean, refused?: readonly PolicyEvent[]) {
+  constructor(message: string, isTransient: boolean, refused?: readonly PolicyEvent[]) {
     super(message)
-    this.isPassing = isPassing
+    this.isTransient = isTransient
     this.refused = refused
   }
 }

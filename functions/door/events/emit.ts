@@ -4,10 +4,10 @@ import { toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { type PolicyEvent, policyEvents } from '#shared/report/event.ts'
 import type { SinkSet } from './sinks.ts'
-import type { TellEvents } from './types.ts'
+import type { EmitEvents } from './types.ts'
 
 /** The event emitter for a config, or undefined if events are disabled. Sinks load on first use. */
-export function createEvents(config: Config, platform: Platform): TellEvents | undefined {
+export function createEvents(config: Config, platform: Platform): EmitEvents | undefined {
   const { events } = config
   if (events === undefined || !(events.log || events.sinks.length > 0)) return undefined
   const { log } = platform
@@ -16,10 +16,10 @@ export function createEvents(config: Config, platform: Platform): TellEvents | u
   return (reviewed, leftMs, after) => {
     if (phases?.includes(reviewed.phase) === false) return
     try {
-      const told = policyEvents(reviewed, (status) => include?.includes(status) ?? true)
-      if (events.log) for (const event of told) log({ level: levelOf(event), ...event })
-      if (sinks === undefined || told.length === 0) return
-      const work = sinks.deliver(told)
+      const emitted = policyEvents(reviewed, (status) => include?.includes(status) ?? true)
+      if (events.log) for (const event of emitted) log({ level: levelOf(event), ...event })
+      if (sinks === undefined || emitted.length === 0) return
+      const work = sinks.deliver(emitted)
       after?.(work, leftMs)
     } catch (thrown) {
       logFault(log, thrown)

@@ -2,22 +2,22 @@ import type { Config } from '#functions/deployment/config.ts'
 import type { Platform } from '#functions/platform/ports.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { Reviewed } from '#shared/report/event.ts'
-import type { TellEvents } from './types.ts'
+import type { EmitEvents } from './types.ts'
 
 /**
  * The event emitter for a config, or undefined if events are disabled. Its code is loaded after the
  * first review has been decided, so that it does not delay a cold start.
  */
-export function lazyEvents(config: Config, platform: Platform): TellEvents | undefined {
+export function lazyEvents(config: Config, platform: Platform): EmitEvents | undefined {
   const { events } = config
   if (events === undefined || !(events.log || events.sinks.length > 0)) return undefined
-  let tell: TellEvents | undefined
+  let emit: EmitEvents | undefined
   const first = async (reviewed: Reviewed, leftMs: number): Promise<void> => {
     try {
       const { createEvents } = await import('./emit.ts')
-      tell ??= createEvents(config, platform)
+      emit ??= createEvents(config, platform)
       let rest: Promise<void> | undefined
-      tell?.(reviewed, leftMs, (work) => {
+      emit?.(reviewed, leftMs, (work) => {
         rest = work
       })
       await rest
@@ -27,7 +27,7 @@ export function lazyEvents(config: Config, platform: Platform): TellEvents | und
     }
   }
   return (reviewed, leftMs, after) => {
-    if (tell !== undefined) return tell(reviewed, leftMs, after)
+    if (emit !== undefined) return emit(reviewed, leftMs, after)
     const work = first(reviewed, leftMs)
     after?.(work, leftMs)
   }

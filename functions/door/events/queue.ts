@@ -74,9 +74,9 @@ export class SinkQueue {
   }
 
   #failed(batch: readonly Waiting[], thrown: unknown): void {
-    const { reason, isPassing, refused } = describe(thrown)
+    const { reason, isTransient, refused } = describe(thrown)
     const again = batch.filter(({ event, tries }) => {
-      return isPassing && tries + 1 < MAX_TRIES && (refused?.includes(event) ?? true)
+      return isTransient && tries + 1 < MAX_TRIES && (refused?.includes(event) ?? true)
     })
     this.#dropped += (refused ?? batch).length - again.length
     this.#waiting.unshift(...again.map(({ event, tries }) => ({ event, tries: tries + 1 })))
@@ -104,13 +104,13 @@ export class SinkQueue {
 /** Describes a failure in our own words, because a platform error may quote a header. */
 function describe(thrown: unknown): {
   reason: string
-  isPassing: boolean
+  isTransient: boolean
   refused?: readonly PolicyEvent[] | undefined
 } {
   if (thrown instanceof DeliveryError) {
-    return { reason: thrown.message, isPassing: thrown.isPassing, refused: thrown.refused }
+    return { reason: thrown.message, isTransient: thrown.isTransient, refused: thrown.refused }
   }
-  if (!(thrown instanceof AdmissionError)) return { reason: 'no answer', isPassing: true }
+  if (!(thrown instanceof AdmissionError)) return { reason: 'no answer', isTransient: true }
   const { code, message } = toAdmissionError(thrown, '')
-  return { reason: message, isPassing: code !== 'CONFIG_INVALID' }
+  return { reason: message, isTransient: code !== 'CONFIG_INVALID' }
 }

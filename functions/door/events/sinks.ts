@@ -20,8 +20,8 @@ export function createSinks(config: Config, platform: Platform): SinkSet {
   const sinks = (events?.sinks ?? []).map((sink) => sinkOf(sink, config, platform))
   const queues = sinks.map((sink) => new SinkQueue(sink, { now, log }))
   return {
-    async deliver(told) {
-      for (const queue of queues) queue.add(told)
+    async deliver(emitted) {
+      for (const queue of queues) queue.add(emitted)
       await Promise.all(queues.map((queue) => queue.flush()))
     },
   }

@@ -7,4 +7,4 @@ import type { Reviewed } from '#shared/report/event.ts'
 export type AfterAnswer = (work: Promise<void>, leftMs: number) => void
 
 /** Emits the events of an answered review. Never throws and never affects the response. */
-export type TellEvents = (reviewed: Reviewed, leftMs: number, after?: AfterAnswer) => void
+export type EmitEvents = (reviewed: Reviewed, leftMs: number, after?: AfterAnswer) => void

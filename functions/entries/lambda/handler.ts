@@ -56,7 +56,7 @@ export function toLambdaHandler(app: App): LambdaHandler {
         body: bodyOf(event),
         afterAnswer: (done, leftMs) => work.push({ done, leftMs }),
       })
-      await Promise.all(work.map(({ done, leftMs }) => forAWhile(done, leftMs)))
+      await Promise.all(work.map(({ done, leftMs }) => waitBriefly(done, leftMs)))
       return {
         statusCode: response.status,
         headers: Object.fromEntries(response.headers),
@@ -71,7 +71,7 @@ export function toLambdaHandler(app: App): LambdaHandler {
 }
 
 /** Delays the response briefly for background work, as Lambda freezes the process afterwards. */
-async function forAWhile(done: Promise<void>, leftMs: number): Promise<void> {
+async function waitBriefly(done: Promise<void>, leftMs: number): Promise<void> {
   let stop: (() => void) | undefined
   const over = new Promise<void>((resolve) => {
     stop = schedule(resolve, Math.max(0, Math.min(leftMs, EVENT_HOLD_MS)))

@@ -26,7 +26,7 @@ const STATUSES: Readonly<Record<number, string>> = {
 }
 
 /** Transient statuses below 500. */
-const PASSING: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
+const TRANSIENT: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
 
 /** Classifies an error from a Vault call. */
 export function describeVaultError(thrown: unknown): KmsFault {
@@ -52,7 +52,7 @@ function describeStatus(status: number): KmsFault {
     const advice = 'is not followed; give the address of the active node or of a load balancer'
     return unavailable(`a redirect (${said}) ${advice}`, false)
   }
-  if (status >= 500 || PASSING.has(status)) return unavailable(reason, true)
+  if (status >= 500 || TRANSIENT.has(status)) return unavailable(reason, true)
   return { code: 'KMS_REFUSED', reason, retry: false }
 }
 

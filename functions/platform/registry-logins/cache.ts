@@ -19,11 +19,11 @@ export interface Login {
  * requests. A refusal is cached briefly, since an immediate retry would only fill the provider's
  * log. Outages are not cached.
  */
-export class KeptLogins {
+export class LoginCache {
   readonly #now: () => number
   readonly #settled = new Cache<RegistryCredential | AdmissionError>(MAX_KEPT_TOKENS)
   /** Keyed by the request's signal, so entries are collected with the request. */
-  readonly #underWay = new WeakMap<AbortSignal, Map<string, Promise<RegistryCredential>>>()
+  readonly #inFlight = new WeakMap<AbortSignal, Map<string, Promise<RegistryCredential>>>()
 
   constructor(now: () => number) {
     this.#now = now
@@ -38,8 +38,8 @@ export class KeptLogins {
     const known = this.#settled.get(key, this.#now())
     if (known instanceof AdmissionError) throw known
     if (known !== undefined) return known
-    const calls = this.#underWay.get(signal) ?? new Map<string, Promise<RegistryCredential>>()
-    this.#underWay.set(signal, calls)
+    const calls = this.#inFlight.get(signal) ?? new Map<string, Promise<RegistryCredential>>()
+    this.#inFlight.set(signal, calls)
     const call = calls.get(key) ?? this.#obtain(key, obtain)
     calls.set(key, call)
     return call

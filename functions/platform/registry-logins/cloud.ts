@@ -18,7 +18,7 @@ export type CloudCall = (
 ) => Promise<RegistryObject>
 
 /** Error codes that are transient although they come with status 400. */
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT: ReadonlySet<string> = new Set([
   'ThrottlingException',
   'TooManyRequestsException',
   'RequestLimitExceeded',
@@ -51,7 +51,7 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
     if (status === 200 && answer !== undefined) return answer
     const reason = answer === undefined ? '' : errorOf(answer)
     const said = `${what}: answered ${status}${reason === '' ? '' : ` ${reason}`}`
-    if (PASSING.has(reason)) throw new AdmissionError('REGISTRY_THROTTLED', said)
+    if (TRANSIENT.has(reason)) throw new AdmissionError('REGISTRY_THROTTLED', said)
     if (status === 200) throw new AdmissionError('REGISTRY_UNREACHABLE', `${said} without JSON`)
     throw new AdmissionError('REGISTRY_UNAUTHORIZED', said)
   }

@@ -10,7 +10,7 @@ import { parseHostPattern } from '#shared/registry/host-pattern.ts'
 import type { CredentialNames, CredentialProvider } from '#shared/registry/types.ts'
 import type { AwsCredentials } from '../kms/aws.ts'
 import { awsCredentials, fetchFrom, type Platform, secretFrom } from '../ports.ts'
-import { KeptLogins, type Login } from './cache.ts'
+import { type Login, LoginCache } from './cache.ts'
 import { createCloudCall } from './cloud.ts'
 import { ecrEndpoint, isHostOf } from './hosts.ts'
 
@@ -99,13 +99,13 @@ function portOf(providers: readonly Provider[]): CredentialsPort {
 /** Provider modules are imported lazily, so deployments load only those they use. */
 function providersOf(sources: readonly ProviderSource[], platform: Platform): Provider[] {
   const { env, hash, now = Date.now } = platform
-  const kept = new KeptLogins(now)
+  const cache = new LoginCache(now)
   const call = createCloudCall({ fetch: fetchFrom(platform), now })
   return sources.map((source, index) => ({
     source,
     async login(host, signal) {
-      const keep = (key: string, obtain: () => Promise<Login>) =>
-        kept.get(`${index} ${key}`, signal, obtain)
+      const cached = (key: string, obtain: () => Promise<Login>) =>
+        cache.get(`${index} ${key}`, signal, obtain)
       switch (source.kind) {
         case 'github':
           return basic('countersign', secretFrom(env, source.tokenEnv))
@@ -114,13 +114,13 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
           const keys = () => awsCredentialsOf(platform)
           // One login is good for every account.
           const endpoint = ecrEndpoint(host)?.host ?? host
-          return keep(endpoint, () => amazonLogin(host, { call, hash, now, keys }, signal))
+          return cached(endpoint, () => amazonLogin(host, { call, hash, now, keys }, signal))
         }
         case 'google': {
           const { googleLogin } = await import('./google.ts')
           const variable = source.serviceAccountKeyEnv
           const key = secretFrom(env, variable)
-          return keep('', () => googleLogin({ call, now, key, variable }, signal))
+          return cached('', () => googleLogin({ call, now, key, variable }, signal))
         }
         case 'azure': {
           const { azureLogin, directoryLogin } = await import('./azure.ts')
@@ -131,8 +131,8 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
             clientId: secretFrom(env, source.clientIdEnv),
             clientSecret: secretFrom(env, source.clientSecretEnv),
           }
-          const directory = () => keep('', () => directoryLogin(options, signal))
-          return keep(host, () => azureLogin(host, options, directory, signal))
+          const directory = () => cached('', () => directoryLogin(options, signal))
+          return cached(host, () => azureLogin(host, options, directory, signal))
         }
       }
     },

@@ -4,7 +4,7 @@ import { compose } from '#functions/apps/compose.ts'
 import type { Transport } from '#functions/door/app.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Platform } from '#functions/platform/ports.ts'
-import { MAX_POLICY_BUNDLE_BYTES, MAX_POLICY_BUNDLE_LOOKS } from '#shared/limits.ts'
+import { MAX_POLICY_BUNDLE_BYTES, MAX_POLICY_BUNDLE_REFRESHES } from '#shared/limits.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { hashOf, pod, review } from '../../contract/review.ts'
@@ -201,7 +201,7 @@ describe('requests that come at once to a function that has just started', () =>
     const { put, said, told } = await isolate()
     await put('stored')
     expect(await Promise.all(many.map(said))).toEqual(many.map(() => denied('stored')))
-    expect(store.requests).toHaveLength(MAX_POLICY_BUNDLE_LOOKS)
+    expect(store.requests).toHaveLength(MAX_POLICY_BUNDLE_REFRESHES)
     expect(told().filter(([outcome]) => outcome === 'swapped')).toHaveLength(1)
   })
 
@@ -212,7 +212,7 @@ describe('requests that come at once to a function that has just started', () =>
       app.fetch(new Request('https://x/v1/a/b/validate?timeout=1s', { method: 'POST' }), transport)
     const answers = await Promise.all(many.map(stranger))
     expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([404]))
-    expect(store.requests).toHaveLength(MAX_POLICY_BUNDLE_LOOKS)
+    expect(store.requests).toHaveLength(MAX_POLICY_BUNDLE_REFRESHES)
   })
 
   test('look again when those before them have ended without a word', async () => {

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
+  authoritiesOf,
   changesOf,
   dayOf,
-  materialsOf,
   type TrustedAuthority,
 } from '#functions/config/trust/authorities.ts'
 import { stateOf } from '#functions/config/trust/metadata.ts'
@@ -20,7 +20,7 @@ describe('materialsOf', () => {
     const world = new SigstoreWorld()
     const id = expect.stringMatching(/^[0-9a-f]{16}$/)
     const from = '2025-05-25T19:06:40.000Z'
-    expect(materialsOf(bytesOf(world.trustedRoot()))).toEqual([
+    expect(authoritiesOf(bytesOf(world.trustedRoot()))).toEqual([
       {
         kind: 'certificate authority',
         name: 'CN=Example CA',
@@ -42,7 +42,7 @@ describe('materialsOf', () => {
   })
 
   test('knows the public-good instance', () => {
-    const named = materialsOf(publicGoodSeed().trustedRoot).map(
+    const named = authoritiesOf(publicGoodSeed().trustedRoot).map(
       ({ kind, name }) => `${kind} ${name}`,
     )
     expect(named).toContain('certificate authority https://fulcio.sigstore.dev')
@@ -54,7 +54,7 @@ describe('materialsOf', () => {
   test('prefers the end the root gives when it is the earlier one', () => {
     const root = new SigstoreWorld().trustedRoot()
     root.certificateAuthorities[0].validFor.end = '2025-06-01T00:00:00Z'
-    const [authority] = materialsOf(bytesOf(root))
+    const [authority] = authoritiesOf(bytesOf(root))
     expect(authority?.until).toBe('2025-06-01T00:00:00.000Z')
   })
 
@@ -64,7 +64,7 @@ describe('materialsOf', () => {
     fc.assert(
       fc.property(fc.oneof(document.map(bytesOf), fc.uint8Array()), (bytes) => {
         try {
-          for (const { kind, until } of materialsOf(bytes)) {
+          for (const { kind, until } of authoritiesOf(bytes)) {
             expect(kind).toBeTypeOf('string')
             expect(dayOf(Date.parse(until ?? ''))).toBeTypeOf('string')
           }
