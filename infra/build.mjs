@@ -2,7 +2,7 @@
 // and then, through the command line, the functions with the example config. `--budgets` is handed on to `countersign build`.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
@@ -38,6 +38,9 @@ for (const { source, out } of programs) {
     logLevel: 'warning',
   })
 }
+
+// `npm link` sets this mode only once, and every build writes the file anew.
+await chmod(path.join(dist, 'cli/countersign.mjs'), 0o755)
 
 const args = [
   'build',
