@@ -36,7 +36,7 @@ const SECONDS = { type: 'integer', minimum: 1, maximum: MAX_TIMEOUT_SECONDS } as
 /** The name of a cluster. */
 export const CLUSTER_NAME = {
   type: 'string',
-  description: 'The cluster in the URL, in seals and in the log.',
+  description: 'Identifies the cluster in URLs, seals and logs.',
   pattern: '^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$',
   patternErrorMessage: 'expected lower-case letters, digits, - and ., at most 63 characters',
 } as const satisfies Schema
@@ -44,13 +44,13 @@ export const CLUSTER_NAME = {
 const API = {
   type: 'object',
   description:
-    'Read-only access to the API server of this cluster, for policies that need labels of namespaces, namespaceObject or resource.*. Such policies are refused for a cluster without it.',
+    'Read-only access to the API server. Required by policies that use namespace labels, namespaceObject or the resource library.',
   additionalProperties: false,
   required: ['server', 'tokenEnv'],
   properties: {
     server: {
       type: 'string',
-      description: 'Where the functions reach it. Redirects are not followed.',
+      description: 'URL of the API server. Redirects are not followed.',
       pattern: '^https://([a-z0-9]([a-z0-9.-]*[a-z0-9])?|\\[[0-9a-f:]+\\])(:[0-9]{1,5})?$',
       patternErrorMessage: 'expected https://host[:port] without a path',
     },
@@ -62,7 +62,7 @@ const API = {
     caFile: {
       type: 'string',
       description:
-        "File with the PEM certificates of the cluster's own authority, relative to this one; it becomes part of the bundles. Workers trust public authorities only.",
+        "PEM file with the cluster's CA, relative to this one; embedded in the bundles. Not available on Workers, which trust only public CAs.",
       pattern: '\\S',
       patternErrorMessage: 'expected a file, such as prod-ca.pem',
     },
@@ -72,7 +72,7 @@ const API = {
 const MTLS = {
   type: 'object',
   description:
-    'If given, callers show a client certificate that the front door has checked: of every list here it has to be one. Needs an AdmissionConfiguration on the API server, and a door with mutual TLS.',
+    'If set, callers must present a client certificate that matches each list given here. Needs an AdmissionConfiguration and an endpoint with mutual TLS.',
   additionalProperties: false,
   properties: {
     fingerprints: {
@@ -113,20 +113,20 @@ const MTLS = {
 
 const LIMITS = {
   type: 'object',
-  description: 'How much one cluster may ask for.',
+  description: 'Limits on the requests of this cluster.',
   additionalProperties: false,
   properties: {
     bodyBytes: {
       type: 'integer',
       description:
-        'Largest AdmissionReview, bytes; never more than the platform takes. Larger ones are denied.',
+        "Maximum size of an AdmissionReview, capped by the platform's own limit. Larger ones are denied.",
       minimum: MIN_CLUSTER_BODY_BYTES,
       maximum: MAX_BODY_BYTES,
     },
     concurrentReviews: {
       type: 'integer',
       description:
-        'Reviews under way at once in one isolate; what is more is denied with 429. Best effort: a hard limit is the concurrency of the function or the throttle of its front door.',
+        'Maximum concurrent reviews per instance; more are denied with 429. For a hard limit, use function concurrency or gateway throttling.',
       minimum: 1,
       maximum: MAX_CONCURRENT_REVIEWS,
     },
@@ -141,8 +141,7 @@ const REVIEW_TTL = {
 } as const satisfies Schema
 
 const IMAGE_REVIEW = {
-  description:
-    'Answer the ImageReviews of this cluster, which its API server asks when ImagePolicyWebhook is on: with true, or with what follows.',
+  description: 'Answer ImagePolicyWebhook requests from this cluster.',
   anyOf: [
     { type: 'boolean', const: true },
     {
@@ -152,7 +151,7 @@ const IMAGE_REVIEW = {
         policies: {
           type: 'array',
           description:
-            'The policies that reviews are asked about, of those of the cluster; all of them when absent. None may need what a review does not carry: it has images, a namespace and a few annotations.',
+            "Which of the cluster's policies apply to ImageReviews; all when absent. They can use only images, the namespace and some annotations.",
           items: POLICY_NAME,
           minItems: 1,
           uniqueItems: true,
@@ -160,12 +159,12 @@ const IMAGE_REVIEW = {
         allowTTLSeconds: {
           ...REVIEW_TTL,
           description:
-            'How long the API server keeps a yes, 2 to 1800 or 0 for not at all; 300 when absent. Functions do not look at it.',
+            'How long the API server caches an admission, 2 to 1800 or 0 for not at all; 300 when absent.',
         },
         denyTTLSeconds: {
           ...REVIEW_TTL,
           description:
-            'How long the API server keeps a no, 2 to 1800 or 0 for not at all; 30 when absent. Functions do not look at it.',
+            'How long the API server caches a denial, 2 to 1800 or 0 for not at all; 30 when absent.',
         },
       },
     },
@@ -191,7 +190,7 @@ export const CLUSTER = {
     bearer: {
       type: 'array',
       description:
-        'If given, callers also send one of these as `Authorization: Bearer` (needs an AdmissionConfiguration).',
+        'SHA-256 of bearer tokens. If set, callers must also send one in the Authorization header, which needs an AdmissionConfiguration.',
       items: TOKEN_HASH,
       minItems: 1,
       maxItems: 2,
@@ -200,7 +199,7 @@ export const CLUSTER = {
     mtls: MTLS,
     cidrs: {
       type: 'array',
-      description: 'If given, calls come from one of these address ranges.',
+      description: 'If set, calls must come from one of these address ranges.',
       items: {
         type: 'string',
         format: 'ip-range',
@@ -212,7 +211,7 @@ export const CLUSTER = {
     },
     policies: {
       type: 'array',
-      description: 'The policies of this cluster; all of the folder when absent.',
+      description: 'Policies for this cluster, as name or namespace/name; all when absent.',
       items: POLICY_NAME,
       minItems: 1,
       uniqueItems: true,
@@ -220,20 +219,21 @@ export const CLUSTER = {
     exceptions: {
       type: 'array',
       description:
-        'The policy exceptions that count in this cluster, none of them for []; all of the folder when absent.',
+        'Exceptions for this cluster, as namespace/name; all when absent, none for an empty list.',
       items: EXCEPTION_NAME,
       uniqueItems: true,
     },
     mode: {
       type: 'string',
       description:
-        'audit: every verdict is reached and nothing is denied; what would be is a warning, an audit annotation and a line of the log. enforce when absent.',
+        'In audit mode, each denial becomes a warning, an audit annotation and a log line. enforce when absent.',
       enum: ['enforce', 'audit'],
     },
     limits: LIMITS,
     kubernetes: {
       type: 'string',
-      description: 'Version of its API server, for what `countersign webhooks` may make use of.',
+      description:
+        'Version of the API server, as quoted major.minor. Determines which features `countersign webhooks` uses.',
       pattern: '^1\\.(0|[1-9][0-9]?)$',
       patternErrorMessage: "expected major.minor in quotes, such as '1.31'",
     },
@@ -241,14 +241,17 @@ export const CLUSTER = {
       type: 'object',
       description: `timeoutSeconds of the two webhooks in this cluster. The API server uses ${DEFAULT_TIMEOUT_SECONDS} when a webhook names none.`,
       additionalProperties: false,
-      properties: { mutateSeconds: SECONDS, validateSeconds: SECONDS },
+      properties: {
+        mutateSeconds: { ...SECONDS, description: 'Timeout of the mutating webhooks.' },
+        validateSeconds: { ...SECONDS, description: 'Timeout of the validating webhooks.' },
+      },
     },
     webhooks: WEBHOOKS,
     imageReview: IMAGE_REVIEW,
     api: API,
     notAfter: {
       type: 'string',
-      description: 'From then on the cluster is unknown.',
+      description: 'RFC 3339 time from which calls of this cluster are refused.',
       format: 'date-time',
       patternErrorMessage: 'expected a time such as 2027-01-31T00:00:00Z',
     },

@@ -13,7 +13,7 @@ export const ENDPOINT_URL = {
 /** `endpoint`. */
 export const ENDPOINT = {
   description:
-    'Where clusters reach the functions: one URL for all of them, or one for each, as Function URLs are.',
+    'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
   anyOf: [
     ENDPOINT_URL,
     {
@@ -21,11 +21,11 @@ export const ENDPOINT = {
       additionalProperties: false,
       required: ['mutate', 'validate'],
       properties: {
-        mutate: ENDPOINT_URL,
-        validate: ENDPOINT_URL,
+        mutate: { ...ENDPOINT_URL, description: 'URL of the mutate function.' },
+        validate: { ...ENDPOINT_URL, description: 'URL of the validate function.' },
         imageReview: {
           ...ENDPOINT_URL,
-          description: 'Needed where a cluster has imageReview.',
+          description: 'URL of the image review function. Required if a cluster has imageReview.',
         },
       },
     },

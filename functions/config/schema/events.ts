@@ -23,12 +23,12 @@ const SINK = {
     format: {
       type: 'string',
       description:
-        'http: one JSON object a line, a JSON array, or a CloudEvents batch; ndjson when absent.',
+        'http: one JSON object per line, a JSON array, or a CloudEvents batch; ndjson when absent.',
       enum: ['ndjson', 'json', 'cloudevents'],
     },
     headers: {
       type: 'array',
-      description: 'http: headers such as Authorization, by the variable that holds the value.',
+      description: 'http: request headers, such as Authorization.',
       maxItems: 10,
       'x-uniqueKeys': ['name'],
       items: {
@@ -38,6 +38,7 @@ const SINK = {
         properties: {
           name: {
             type: 'string',
+            description: 'Name of the header.',
             pattern:
               '^(?!(?:[Hh]ost|[Cc]onnection|[Tt]ransfer-[Ee]ncoding|[Cc]ontent-[A-Za-z]+)$)[A-Za-z0-9-]{1,64}$',
             patternErrorMessage:
@@ -56,7 +57,8 @@ const SINK = {
     },
     region: {
       type: 'string',
-      description: 'eventbridge: that of the ARN, kms.region or the function when absent.',
+      description:
+        'eventbridge: region of the bus. When absent, that of the ARN, kms.region or the function.',
       ...AWS_REGION,
     },
     source: {
@@ -72,39 +74,39 @@ const SINK = {
 export const EVENTS = {
   type: 'object',
   description:
-    'One event for each policy that was applied to a request: to the log, and to sinks. They never delay or change a verdict.',
+    'One event for each policy applied to a request, sent to the log and to sinks. Events never change a verdict.',
   additionalProperties: false,
   default: {},
   properties: {
     log: {
       type: 'boolean',
-      description: 'Each event is a line of the log, which `countersign report` reads.',
+      description: 'Write each event to the log, where `countersign report` reads it.',
       default: true,
     },
     include: {
       type: 'array',
-      description: 'Results that are told; all of them when absent. Reports need all.',
+      description: 'Results to emit events for; all when absent. Reports need all of them.',
       minItems: 1,
       uniqueItems: true,
       items: { type: 'string', enum: ['fail', 'error', 'warn', 'skip', 'pass'] },
     },
     phases: {
       type: 'array',
-      description: 'Phases that are told; all of them when absent. mutate decides nothing.',
+      description: 'Phases to emit events for; all when absent.',
       minItems: 1,
       uniqueItems: true,
       items: { type: 'string', enum: ['mutate', 'validate', 'image-review'] },
     },
     batch: {
       type: 'integer',
-      description: 'Events of one delivery at most; EventBridge takes ten.',
+      description: 'Maximum events per delivery. EventBridge takes at most ten.',
       minimum: 1,
       maximum: MAX_QUEUED_EVENTS,
       default: DEFAULT_EVENT_BATCH,
     },
     sinks: {
       type: 'array',
-      description: 'Where events go beside the log.',
+      description: 'Destinations for events, in addition to the log.',
       default: [],
       maxItems: 5,
       items: SINK,

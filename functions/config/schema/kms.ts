@@ -11,7 +11,7 @@ const VAULT_PATH = {
 
 const VAULT = {
   type: 'object',
-  description: 'HashiCorp Vault or OpenBao: where keys of hashivault:// and openbao:// are.',
+  description: 'The HashiCorp Vault or OpenBao server for hashivault:// and openbao:// keys.',
   additionalProperties: false,
   required: ['address', 'tokenEnv'],
   properties: {
@@ -32,7 +32,7 @@ const VAULT = {
       description: 'Path of the transit engine.',
       default: 'transit',
     },
-    namespace: { ...VAULT_PATH, description: 'Namespace of the engine, where Vault has those.' },
+    namespace: { ...VAULT_PATH, description: 'Vault namespace of the transit engine, if any.' },
   },
 } as const satisfies Schema
 
@@ -52,7 +52,7 @@ export const KMS = {
     preferRegion: {
       type: 'string',
       description:
-        'Region whose replica is asked for when a reference is the ARN of a multi-region key (mrk-…) in another one.',
+        'Region whose replica is used when a reference is the ARN of a multi-region key (mrk-…) in another region.',
       ...AWS_REGION,
     },
     endpoints: {
@@ -71,7 +71,7 @@ export const KMS = {
     verifyRemotely: {
       type: 'boolean',
       description:
-        'Have the key service verify every signature too (kms:Verify, transit verify), for its audit trail and so that disabling a key counts.',
+        'Also have the key service verify each signature (kms:Verify, transit verify), for its audit trail and so that disabling a key takes effect sooner.',
       default: false,
     },
     vault: VAULT,

@@ -5,19 +5,20 @@ import { ENV_NAME } from './values.ts'
 /** `outcomes`. */
 export const OUTCOMES = {
   type: 'object',
-  description: 'How what mutate proved is sealed for validate.',
+  description: 'Settings of the seal, which carries verification results from mutate to validate.',
   additionalProperties: false,
   required: ['key'],
   properties: {
     key: {
       type: 'object',
-      description: 'Where the sealing key comes from: an HMAC key in AWS KMS, or secrets by name.',
+      description: 'Source of the sealing key: either kms or secrets.',
       additionalProperties: false,
       oneOf: [{ required: ['kms'] }, { required: ['secrets'] }],
       properties: {
         kms: {
           type: 'string',
-          description: 'An HMAC_256 key. One key per hour is derived from it by GenerateMac.',
+          description:
+            'An awskms:// reference to an HMAC_256 key. One sealing key per hour is derived from it with GenerateMac.',
           pattern: '^awskms://\\S+$',
           patternErrorMessage:
             'expected awskms:///<key id, key ARN or alias/name>, or awskms://host/<…>',
@@ -25,7 +26,7 @@ export const OUTCOMES = {
         secrets: {
           type: 'array',
           description:
-            'The first seals, all of them open. To rotate, put the new one first and drop the old one minutes later.',
+            'The first secret seals, and all of them open seals. To rotate, put the new one first and remove the old one a few minutes later.',
           minItems: 1,
           maxItems: 4,
           'x-uniqueKeys': ['id', 'env'],
@@ -36,7 +37,7 @@ export const OUTCOMES = {
             properties: {
               id: {
                 type: 'string',
-                description: 'Name of the secret inside seals; never use one again.',
+                description: 'Identifies the secret in seals. Never reuse an ID.',
                 pattern: '^[a-z0-9][a-z0-9-]{0,31}$',
                 patternErrorMessage:
                   'expected 1 to 32 characters of a-z, 0-9 and -, such as 2026-08',
@@ -49,15 +50,14 @@ export const OUTCOMES = {
     },
     lifetimeSeconds: {
       type: 'integer',
-      description: 'How long a seal counts; both phases of one request take less than a minute.',
+      description: 'How long a seal is valid. Both phases of one request take less than a minute.',
       minimum: 10,
       maximum: MAX_SEAL_TTL_MS / 1000,
       default: 120,
     },
     onMissing: {
       type: 'string',
-      description:
-        'What validate does with what no seal covers: verify it live, or deny. Never a pass.',
+      description: 'What validate does with an image that no seal covers: verify it, or deny it.',
       enum: ['verify', 'deny'],
       default: 'verify',
     },

@@ -29,7 +29,7 @@ const R2 = {
 
 const KEY = {
   type: 'object',
-  description: 'Whose signature counts. It never comes from a bundle.',
+  description: 'The key that bundles must be signed with: either kms or file.',
   additionalProperties: false,
   oneOf: [{ required: ['kms'] }, { required: ['file'] }],
   properties: {
@@ -54,14 +54,14 @@ const KEY = {
 export const POLICY_BUNDLE = {
   type: 'object',
   description:
-    'Policies without a new deployment: functions look for a signed file of `countersign bundle` and go on with what it holds. Without this section they have the policies they were built with.',
+    'Load policies at run time from a file signed by `countersign bundle`. Set one of url, s3 and r2.',
   additionalProperties: false,
   required: ['key'],
   oneOf: [{ required: ['url'] }, { required: ['s3'] }, { required: ['r2'] }],
   properties: {
     url: {
       type: 'string',
-      description: 'Where the file is. Redirects are not followed.',
+      description: 'URL of the file. Redirects are not followed.',
       pattern:
         '^(https://[a-zA-Z0-9.\\[\\]:-]+|http://(localhost|127\\.0\\.0\\.1|\\[::1\\])(:[0-9]{1,5})?)(/[^?#@\\s]*)?$',
       patternErrorMessage:
@@ -80,8 +80,7 @@ export const POLICY_BUNDLE = {
     },
     endpoint: {
       type: 'string',
-      description:
-        "s3: a store that speaks S3 instead of Amazon's, or a VPC endpoint. Requests that the role signs go there.",
+      description: 's3: an S3-compatible store or a VPC endpoint. Signed AWS requests go there.',
       pattern:
         '^(https://[a-z0-9.\\[\\]:-]+|http://(localhost|127\\.0\\.0\\.1|\\[::1\\])(:[0-9]{1,5})?)$',
       patternErrorMessage:
@@ -92,7 +91,7 @@ export const POLICY_BUNDLE = {
     refreshSeconds: {
       type: 'integer',
       description:
-        'How long a function waits before it looks again, with the next review and never in its way.',
+        'Minimum time between checks for a new bundle. A review triggers the check but does not wait for it.',
       minimum: MIN_POLICY_BUNDLE_REFRESH_MS / 1000,
       maximum: 86_400,
       default: 60,
@@ -100,7 +99,7 @@ export const POLICY_BUNDLE = {
     maxAgeSeconds: {
       type: 'integer',
       description:
-        'When to raise the alarm: policies whose place has not confirmed them for this long. They go on counting.',
+        'Raise an alarm when the store has not confirmed the policies for this long. They stay in force.',
       minimum: 60,
       maximum: MAX_POLICY_BUNDLE_AGE_MS / 1000,
       default: 3600,
@@ -108,14 +107,14 @@ export const POLICY_BUNDLE = {
     minSequence: {
       type: 'integer',
       description:
-        'Bundles of a lower sequence are refused by functions that have just started, too; raise it to take an old one out of the world.',
+        'Lowest sequence number that is accepted, even by a new instance. Raise it to revoke old bundles.',
       minimum: 1,
       maximum: Number.MAX_SAFE_INTEGER,
     },
     onUnavailable: {
       type: 'string',
       description:
-        'What counts while a function has no bundle: the policies it was built with, or nothing: then every review is denied, and also once the bundle it has expires. A bundle that is refused never takes the place of the last good one.',
+        'Until a bundle is loaded, use the embedded policies or deny every review. deny also applies once the bundle expires. A rejected bundle never replaces a good one.',
       enum: ['embedded', 'deny'],
       default: 'embedded',
     },

@@ -4,14 +4,14 @@ import { ENV_NAME, HOST } from './values.ts'
 /** `registries`. */
 export const REGISTRIES = {
   type: 'object',
-  description: 'Which registries are talked to, and how.',
+  description: 'Access to container registries.',
   additionalProperties: false,
   default: {},
   properties: {
     allow: {
       type: 'array',
       description:
-        'Hosts that are contacted although they are no public names: addresses, single labels, .internal and the like.',
+        'Non-public hosts that may be contacted: IP addresses, single-label names, .internal and the like.',
       items: HOST,
       minItems: 1,
       uniqueItems: true,
@@ -26,7 +26,7 @@ export const REGISTRIES = {
     credentials: {
       type: 'array',
       description:
-        'Logins by the name of the variable that holds them. Hosts are compared exactly.',
+        'Registry logins. Each has host with usernameEnv and passwordEnv, or dockerConfigEnv, or provider. Hosts are compared exactly.',
       default: [],
       'x-uniqueKeys': ['host'],
       items: {
@@ -39,12 +39,12 @@ export const REGISTRIES = {
         ],
         properties: {
           host: { ...HOST, description: 'The registry, such as ghcr.io or index.docker.io.' },
-          usernameEnv: ENV_NAME,
-          passwordEnv: ENV_NAME,
+          usernameEnv: { ...ENV_NAME, description: 'Variable with the user name.' },
+          passwordEnv: { ...ENV_NAME, description: 'Variable with the password or token.' },
           tokenHost: {
             ...HOST,
             description:
-              'Where the token service of this registry is, if at a host of its own; the login is sent there too.',
+              "Host of the registry's token service, if it is a different one. The credentials are sent there too.",
           },
           dockerConfigEnv: {
             ...ENV_NAME,
@@ -54,11 +54,12 @@ export const REGISTRIES = {
             type: 'string',
             enum: ['amazon', 'azure', 'google', 'github'],
             description:
-              "A cloud that gives out logins for its own registries: amazon for ECR by the function's role, google by a service account's key, azure by an application's secret, github by a token for ghcr.io.",
+              "Log in through a cloud: amazon (ECR, with the function's role), google (service account key), azure (application secret) or github (token).",
           },
           hosts: {
             type: 'array',
-            description: 'Registries that the provider is asked for; all of its own when absent.',
+            description:
+              "Registries to use the provider for; all of the provider's own when absent.",
             items: HOST,
             minItems: 1,
             uniqueItems: true,
@@ -67,12 +68,18 @@ export const REGISTRIES = {
             ...ENV_NAME,
             description: "google: variable that holds the JSON of a service account's key.",
           },
-          tenantEnv: { ...ENV_NAME, description: 'azure: directory (tenant) id.' },
-          clientIdEnv: { ...ENV_NAME, description: 'azure: id of the application.' },
-          clientSecretEnv: { ...ENV_NAME, description: 'azure: secret of the application.' },
+          tenantEnv: {
+            ...ENV_NAME,
+            description: 'azure: variable with the directory (tenant) ID.',
+          },
+          clientIdEnv: { ...ENV_NAME, description: 'azure: variable with the application ID.' },
+          clientSecretEnv: {
+            ...ENV_NAME,
+            description: 'azure: variable with the application secret.',
+          },
           tokenEnv: {
             ...ENV_NAME,
-            description: 'github: a token that may read packages.',
+            description: 'github: variable with a token that may read packages.',
           },
         },
       },

@@ -11,13 +11,13 @@ import { HOST } from './values.ts'
 
 const EXCEPTIONS = {
   type: 'object',
-  description: 'Which policy exceptions of the folder count.',
+  description: 'Restricts which policy exceptions apply.',
   additionalProperties: false,
   properties: {
     namespaces: {
       type: 'array',
       description:
-        'Namespaces that may hold exceptions, * for all of them, as when absent. Others are left out with a warning.',
+        'Namespaces that may have exceptions; `*` or absent means all. Exceptions elsewhere are skipped with a warning.',
       uniqueItems: true,
       items: {
         type: 'string',
@@ -28,7 +28,7 @@ const EXCEPTIONS = {
     crossNamespace: {
       type: 'boolean',
       description:
-        'An exception reaches namespaced policies of every namespace, as in Kyverno, and not of its own alone.',
+        'Let an exception apply to namespaced policies of other namespaces, as in Kyverno.',
     },
   },
 } as const satisfies Schema
@@ -36,19 +36,19 @@ const EXCEPTIONS = {
 const HTTP = {
   type: 'object',
   description:
-    'Whom policies may ask with http.get and http.post; nobody without this section. Whatever a URL is made of, no other host is asked.',
+    'Hosts that policies may call with http.get and http.post. Without this section they can call none.',
   additionalProperties: false,
   required: ['allow'],
   properties: {
     allow: {
       type: 'array',
-      description: 'Hosts that are asked over HTTPS, each exactly.',
+      description: 'Hosts that may be called over HTTPS, compared exactly.',
       items: HOST,
       uniqueItems: true,
     },
     plainHttp: {
       type: 'array',
-      description: 'Hosts that are asked over plain HTTP, for development.',
+      description: 'Hosts that may be called over plain HTTP, for development.',
       items: HOST,
       default: [],
       uniqueItems: true,
@@ -56,7 +56,7 @@ const HTTP = {
     namespacedPolicies: {
       type: 'boolean',
       description:
-        'Let namespaced policies ask, too: whoever may write policies in a namespace can then send what is in its requests to these hosts.',
+        'Allow calls from namespaced policies too. Their authors can then send request data to these hosts.',
       default: false,
     },
   },
@@ -78,7 +78,7 @@ export const CONFIG_SCHEMA = {
     ignoreOtherKinds: {
       type: 'boolean',
       description:
-        'Objects of the folder that are neither image policies nor exceptions are left out with a warning. Without it each of them is a fault.',
+        'Skip documents that are neither image policies nor exceptions, with a warning. By default they are errors.',
     },
     exceptions: EXCEPTIONS,
     endpoint: ENDPOINT,
@@ -97,7 +97,7 @@ export const CONFIG_SCHEMA = {
     policyBundle: POLICY_BUNDLE,
     clusters: {
       type: 'array',
-      description: 'Who may call.',
+      description: 'The clusters that may call the functions.',
       items: CLUSTER,
       minItems: 1,
       'x-uniqueKeys': ['name'],

@@ -5,7 +5,7 @@ import { HOST } from './values.ts'
 export const TRUST = {
   type: 'array',
   description:
-    'Sigstore trusted roots that policies name by their mirror. The public-good one comes with this program; an entry brings a newer one.',
+    'Sigstore trusted roots, which policies select by TUF mirror. The public-good root is included; an entry without mirror replaces it.',
   minItems: 1,
   maxItems: 16,
   items: {
@@ -30,7 +30,7 @@ export const TRUST = {
       root: {
         type: 'string',
         description:
-          'File with the TUF root the mirror is trusted by, relative to this one. Policies that name a TUF root have to name the same.',
+          'File with the initial TUF root of the mirror, relative to this one. Policies that name a TUF root must name the same one.',
         pattern: '\\S',
         patternErrorMessage: 'expected a file, such as root.json',
       },
@@ -42,19 +42,20 @@ export const TRUST = {
 export const REVOCATION = {
   type: 'object',
   description:
-    'Whether certificates of Notary Project signatures are looked up as revoked, with the OCSP responders and CRLs they name.',
+    'Revocation checks (OCSP and CRL) for Notary Project certificates. Without this section they are skipped.',
   additionalProperties: false,
   required: ['mode'],
   properties: {
     mode: {
       type: 'string',
-      description: `skip, as without this section: nobody is asked, since admissions would wait for services of others. softfail: what is revoked is refused, but where nobody answers, the signature counts. strict: it does not. A policy may say otherwise in its annotation countersign.dev/notary-revocation.`,
+      description:
+        'skip: no check. softfail: reject revoked certificates. strict: also fail without an answer. The policy annotation countersign.dev/notary-revocation overrides it.',
       enum: ['skip', 'softfail', 'strict'],
     },
     allow: {
       type: 'array',
       description:
-        'Hosts of responders and CRLs that are asked although they are no public names, over HTTP or HTTPS as certificates say.',
+        'Non-public hosts of OCSP responders and CRLs that may be contacted, over HTTP or HTTPS as the certificate says.',
       items: HOST,
       minItems: 1,
       uniqueItems: true,

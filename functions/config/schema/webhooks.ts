@@ -8,7 +8,8 @@ const SELECTOR = {
   properties: {
     matchExpressions: {
       type: 'array',
-      description: 'As in Kubernetes; a label with one value is In with that value.',
+      description:
+        'Label requirements, as in Kubernetes. Use In with one value in place of matchLabels.',
       minItems: 1,
       items: {
         type: 'object',
@@ -17,10 +18,15 @@ const SELECTOR = {
         properties: {
           key: {
             type: 'string',
+            description: 'Key of the label.',
             pattern: '^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$',
             patternErrorMessage: 'expected the key of a label',
           },
-          operator: { type: 'string', enum: ['In', 'NotIn', 'Exists', 'DoesNotExist'] },
+          operator: {
+            type: 'string',
+            description: 'How the label is tested.',
+            enum: ['In', 'NotIn', 'Exists', 'DoesNotExist'],
+          },
           values: {
             type: 'array',
             description: 'For In and NotIn.',
@@ -40,34 +46,33 @@ const SELECTOR = {
 /** `webhooks` of a cluster. */
 export const WEBHOOKS = {
   type: 'object',
-  description:
-    'What `countersign webhooks` writes for this cluster beside what its policies say. Functions do not look at it.',
+  description: 'Settings for the output of `countersign webhooks`. The functions do not use them.',
   additionalProperties: false,
   properties: {
     namespaceSelector: {
       ...SELECTOR,
       description:
-        'Namespaces whose objects the cluster asks about, beside leaving out kube-system, kube-node-lease and namespaces with the label countersign.dev/break-glass.',
+        'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
     },
     objectSelector: {
       ...SELECTOR,
       description:
-        'Objects the cluster asks about, by their labels, which whoever makes them may choose.',
+        'Limits the webhooks to objects with these labels. Whoever creates an object chooses its labels, and so can opt out.',
     },
     excludeBootstrap: {
       type: 'boolean',
       description:
-        'Nodes and certificate requests never wait for a webhook that fails closed, whatever policies are about.',
+        'Exclude Nodes and certificate signing requests from webhooks that fail closed, whatever the policies match.',
     },
     endpoint: {
       ...ENDPOINT,
       description:
-        'Where this cluster reaches the functions, if not at the endpoint of all: such as the domain that asks for client certificates.',
+        'Overrides endpoint for this cluster, for example with the domain that requires client certificates.',
     },
     caFile: {
       type: 'string',
       description:
-        'File with the PEM certificates that the endpoint is trusted by, all of its hosts where it has several, relative to this one; public authorities when absent.',
+        'PEM file with the CAs of all hosts of the endpoint, relative to this one; public CAs when absent.',
       pattern: '\\S',
       patternErrorMessage: 'expected a file, such as endpoint-ca.pem',
     },
