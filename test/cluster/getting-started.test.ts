@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest'
+import { pushImage } from '#functions/local/publish/image.ts'
+import { createDevCertificates } from '#functions/local/tls.ts'
+import { fetchAt, startRelay } from '#test/built/relay.ts'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
+import { openTerminal, reroutedTo } from '#test/docs/terminal.ts'
+import { freePort } from './parts/ports.ts'
+import { describeCluster, stage } from './parts/suite.ts'
+
+/** Variables under which `dev` finds the local registry, with an unsigned `nginx`, in the place of Docker Hub. */
+async function localDockerHub(): Promise<Record<string, string>> {
+  const { registry, workspace } = stage
+  const url = `http://${registry.host}`
+  await pushImage({ url, repository: 'library/nginx' }, { text: 'nginx', tag: 'latest' })
+  const tls = await createDevCertificates({ hosts: ['registry-1.docker.io'] })
+  const relay = await startRelay(fetchAt(url), tls)
+  workspace.onClose(relay.close)
+  return { ...reroutedTo(relay.port), NODE_EXTRA_CA_CERTS: workspace.write('hub-ca.pem', tls.ca) }
+}
+
+describeCluster('the README and the page on getting started', () => {
+  test('lead from a new project to a denied Pod, an admitted one, and a cluster without webhooks', async () => {
+    const { registry, workspace, neighbours, plane } = stage
+    // Only the two addresses are changed, to free ones.
+    const pages = (readPage('README.md') + readPage('docs/getting-started.md'))
+      .replaceAll('8443', String(await freePort()))
+      .replaceAll('localhost:5000', registry.host)
+    const step = (heading: string, index = 0) => blockUnder(pages, heading, index)
+    // Should cosign want a trusted root, it asks the local registry and not Sigstore.
+    const { paste, startDev } = openTerminal(workspace, {
+      COSIGN_PASSWORD: '',
+      TUF_MIRROR: `http://${registry.host}`,
+    })
+
+    const printed = await startDev(step('Start the webhooks'), await localDockerHub())
+    await paste(step('Deny a Pod in a cluster'))
+    await neighbours.inForce()
+    await paste(step('Deny a Pod in a cluster', 1), 1)
+    expect(printed()).toContain('validate deny CREATE my-cluster/default/v1/Pod/web')
+
+    await registry.push('shop/api')
+    await paste(step('Use a local registry'))
+    await expect.poll(printed).toContain('reloaded: signed-images')
+    await paste(step('Sign an image'))
+    await paste(step('Sign an image', 1))
+    await paste(step('Get it admitted'))
+    await paste(step('Get it admitted', 1))
+    expect(printed()).toMatch(/validate allow .*Pod\/api .*seal open calls \{"registry":0/)
+    await paste(step('Troubleshooting'))
+
+    await paste(step('Clean up'))
+    await neighbours.inForce()
+    expect(await plane.kubectl('run web --image=nginx')).toMatchObject({ code: 0 })
+  })
+})

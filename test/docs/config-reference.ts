@@ -1,0 +1,69 @@
+import type { Schema } from '#functions/config/json-schema.ts'
+
+/** A key of the config, at any depth. */
+export interface ConfigKey {
+  name: string
+  schema: Schema
+  isRequired: boolean
+}
+
+/** Every key below a schema, parents first. */
+export function keysOf(schema: Schema, parent = ''): ConfigKey[] {
+  if (schema.type === undefined) return schema.anyOf.flatMap((each) => keysOf(each, parent))
+  if (schema.type === 'array') return keysOf(schema.items, `${parent}[]`)
+  if (schema.type !== 'object') return []
+  return Object.entries(schema.properties).flatMap(([key, member]) => {
+    const name = parent === '' ? key : `${parent}.${key}`
+    const isRequired = schema.required?.includes(key) ?? false
+    return [{ name, schema: member, isRequired }, ...keysOf(member, name)]
+  })
+}
+
+/** Markdown: a table of the top-level keys, then one for each that has keys of its own. */
+export function configReference(root: Schema): string {
+  const top = keysOf(root).filter(({ name }) => !name.includes('.'))
+  const sections = top.flatMap(({ name, schema }) => {
+    const keys = keysOf(schema, name)
+    return keys.length === 0 ? [] : [`### ${code(name)}`, tableOf(keys)]
+  })
+  return [tableOf(top), ...sections].join('\n\n')
+}
+
+/** Columns are padded as the formatter pads them. */
+function tableOf(keys: readonly ConfigKey[]): string {
+  const header = ['Key', 'Value', 'Description']
+  const rows = keys.map((key) => [code(key.name), valueCell(key), key.schema.description ?? ''])
+  const widths = header.map((_, at) => Math.max(...[header, ...rows].map((row) => row[at]!.length)))
+  return [header, widths.map((width) => '-'.repeat(width)), ...rows]
+    .map((row) => `| ${row.map((cell, at) => cell.padEnd(widths[at]!)).join(' | ')} |`)
+    .join('\n')
+}
+
+function valueCell({ schema, isRequired }: ConfigKey): string {
+  if (isRequired) return `${typeOf(schema)}; required`
+  if (schema.default === undefined || typeof schema.default === 'object') return typeOf(schema)
+  return `${typeOf(schema)}; default ${code(String(schema.default))}`
+}
+
+function typeOf(schema: Schema): string {
+  switch (schema.type) {
+    case undefined:
+      return schema.anyOf.map(typeOf).join(' or ')
+    case 'string':
+      return schema.enum?.map(code).join(', ') ?? 'string'
+    case 'integer':
+      return `${schema.minimum} to ${schema.maximum}`
+    case 'boolean':
+      return schema.const ? code('true') : 'boolean'
+    case 'array': {
+      const most = schema.maxItems === undefined ? '' : `up to ${schema.maxItems} `
+      return `list of ${most}${typeOf(schema.items)}${'enum' in schema.items ? '' : 's'}`
+    }
+    case 'object':
+      return 'object'
+  }
+}
+
+function code(text: string): string {
+  return `\`${text}\``
+}

@@ -1,0 +1,38 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { parse, stringify } from 'yaml'
+import { countersign } from '#test/functions/cli/harness.ts'
+import type { Block } from './pages.ts'
+
+/** Stands for the reader's own token hash in the examples. */
+const PLACEHOLDER_HASH = '0'.repeat(64)
+
+/** The project that the examples assume: what `init` writes for `prod-eu`, with the token in `prod-eu.token`. */
+export async function exampleProject(folder: string) {
+  const { out } = await countersign(['init', folder, '--cluster', 'prod-eu', '-o', 'json'])
+  await writeFile(path.join(folder, 'prod-eu.token'), JSON.parse(out).token)
+  const config = path.join(folder, 'countersign.yaml')
+  const initial = parse(await readFile(config, 'utf8'))
+  const configWith = (text: string) =>
+    stringify({
+      ...initial,
+      ...parse(text.replaceAll(PLACEHOLDER_HASH, initial.clusters[0].tokens[0])),
+    })
+
+  return {
+    config,
+
+    /** Saves a YAML block to the file that its first line names. A config keeps the initial sections that the block does not show. */
+    async save({ heading, text }: Block): Promise<void> {
+      const name = /^# (\S+\.yaml)\n/.exec(text)?.[1]
+      if (name === undefined) {
+        throw new Error(
+          `the YAML under "${heading}" has to start with a line such as "# policies/a.yaml"`,
+        )
+      }
+      const file = path.join(folder, name)
+      await mkdir(path.dirname(file), { recursive: true })
+      await writeFile(file, file === config ? configWith(text) : text)
+    },
+  }
+}
