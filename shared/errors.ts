@@ -112,7 +112,10 @@ export function unreachable(value: never): never {
   throw new TypeError(`unreachable case: ${JSON.stringify(value)}`)
 }
 
-/** The fault as callers may see it: the text of one that nobody expected could hold anything, so it stays in the log. */
+/**
+ * The fault as callers may see it. An unexpected error's text could hold anything, so it stays in
+ * the log.
+ */
 export function publicFault(error: AdmissionError): AdmissionError {
   return error.code === 'INTERNAL'
     ? new AdmissionError('INTERNAL', 'image verification failed internally')

@@ -26,7 +26,7 @@ export const DEFAULT_TIMEOUT_SECONDS = 10
 export const MAX_TIMEOUT_SECONDS = 30
 /** Kept back from the deadline to send the answer, milliseconds. */
 export const DEADLINE_RESERVE_MS = 300
-/** Part of the reserve: what work that was told to stop may still take to say what it knows, milliseconds. */
+/** The part of the reserve in which aborted work may still report its result, milliseconds. */
 export const DEADLINE_GRACE_MS = 100
 /** The API server rounds `?timeout=` up to a whole second, so up to this much of it may not exist. Milliseconds. */
 export const TIMEOUT_ROUNDING_MS = 1000
@@ -59,7 +59,10 @@ export const MAX_RECORDED = 50
 export const MAX_RECORDED_CHARS = 1024
 /** Audit annotations of one policy that an event holds: each with `MAX_RECORDED_CHARS`, so that all of it stays below 256 KiB. */
 export const MAX_EVENT_PROPERTIES = 20
-/** Events that wait for one sink, about a kilobyte each: a sink that is away must not fill the memory of a function. */
+/**
+ * Events queued for one sink, about a kilobyte each: a sink that is down must not fill the
+ * function's memory.
+ */
 export const MAX_QUEUED_EVENTS = 1000
 /** Events of one delivery, unless the config says otherwise. */
 export const DEFAULT_EVENT_BATCH = 100
@@ -96,7 +99,10 @@ export const CEL_MATCH_CONDITIONS_COST = 2_500_000
 export const MAX_MATCH_CONDITIONS = 64
 /** URL of a webhook, characters: API Gateway takes 10,240 bytes of request line and headers, and `?timeout=` is added. */
 export const MAX_WEBHOOK_URL_CHARS = 8000
-/** Connections to webhooks that an API server keeps for each kind of configuration: those of the least recently called ones are made anew. */
+/**
+ * Webhook clients that an API server caches per kind of configuration; past that the least recently
+ * used reconnect.
+ */
 export const WEBHOOK_CLIENTS = 200
 /**
  * CEL: work of one evaluation that its cost does not pay for, steps of about a nanosecond. Some calls of cost 1 read a whole
@@ -116,7 +122,10 @@ export const CEL_MAX_NODES = 100_000
 export const CEL_MAX_TYPE_SIZE = 1000
 /** CEL: comparisons of types while one expression is checked; the largest real policies need some thousands. */
 export const CEL_MAX_TYPE_STEPS = 10_000_000
-/** `countersign cel`: programs kept for lines that come again, and the longest text one is kept of, characters: at worst 150 MiB. */
+/**
+ * `countersign cel`: programs cached for repeated expressions, and the longest expression cached,
+ * characters: at worst 150 MiB.
+ */
 export const CEL_KEPT_PROGRAMS = 500
 export const CEL_KEPT_CHARS = 4 * KIB
 /** `countersign cel`: one line of input, bytes: a request with both objects of the largest size, and an expression. */
@@ -137,13 +146,16 @@ export const MAX_SESSION_BYTES = 16 * MIB
 export const MAX_MANIFEST_BYTES = 4 * MIB
 /** Nesting of a manifest, levels: the specification needs six; readers of it may recurse. */
 export const MAX_MANIFEST_DEPTH = 64
-/** Values in one JSON document of a registry, whatever its length. */
+/** Values in one JSON document from a registry, however long it is. */
 export const MAX_DOCUMENT_VALUES = 100_000
-/** Values that any document of a registry may have: more than an ordinary manifest or config has. */
+/**
+ * Values allowed in such a document however short it is: more than an ordinary manifest or config
+ * has.
+ */
 export const MIN_DOCUMENT_VALUES = 1000
 /**
- * Bytes of a document of a registry for each further value: real ones have thirty or more. A value takes about sixty bytes of memory, so
- * that four megabytes of `{},{},…` would take eighty.
+ * Bytes of such a document required per further value; real ones have thirty or more. A parsed
+ * value takes about sixty bytes, so four megabytes of `{},{},…` would take eighty.
  */
 export const DOCUMENT_BYTES_PER_VALUE = 16
 /** Config blob or bundle, bytes. */
@@ -172,7 +184,10 @@ export const MAX_SIGNATURE_READS = 200
 export const SIGNATURE_BATCH = 4
 /** Candidate signatures kept with a cached verdict: enough to explain it, small times every cache entry. */
 export const MAX_CACHED_CANDIDATES = 10
-/** What is said of one candidate signature, characters: a whole identity and its issuer, not all names of a hostile certificate. */
+/**
+ * The detail reported for one candidate signature, characters: a full identity and issuer, but not
+ * all names of a hostile certificate.
+ */
 export const MAX_DETAIL_CHARS = 1000
 /** Payloads of attestations that one isolate keeps with its verdicts, bytes: a Worker has 128 MiB for everything. */
 export const MAX_CACHED_PAYLOAD_BYTES = 8 * MIB
@@ -182,7 +197,7 @@ export const MAX_ATTESTED_REFERRERS = 10
 export const MAX_SIGNATURE_BYTES = 2 * KIB
 /** A PEM public key of a policy, characters: RSA 8192 takes 1,500. */
 export const MAX_KEY_CHARS = 16 * KIB
-/** Certificates of one chain, envelope or timestamp token: real ones hold two to four (specs/signatures.md 1.6, 15). */
+/** Certificates of one chain, envelope or timestamp token: real ones hold two to four. */
 export const MAX_CERTIFICATES = 10
 /** One certificate, DER bytes: real ones take one to three thousand. */
 export const MAX_CERTIFICATE_BYTES = 16 * KIB
@@ -194,11 +209,20 @@ export const MAX_CERTIFICATE_PARTS = 64
 export const MAX_TRUSTED_CERTIFICATES = 200
 /** PEM certificates of one trust store, characters. */
 export const MAX_TRUST_STORE_CHARS = MIB
-/** One text that an expression gives an attestor, characters: a trusted root takes 7 KiB, a certificate 2. */
+/**
+ * One attestor field computed by an expression, characters: a trusted root takes 7 KiB, a
+ * certificate 2.
+ */
 export const MAX_ATTESTOR_TEXT_CHARS = 64 * KIB
-/** Attestors with such texts that one isolate keeps: as many as are asked about again, since each may be as large as they are. */
+/**
+ * Attestors built from expressions that one isolate caches: few, since each may hold fields of that
+ * size.
+ */
 export const MAX_RESOLVED_ATTESTORS = 100
-/** Trusted roots and certificates that one isolate keeps ready to verify: those of a hundred attestors, some of which requests may choose. */
+/**
+ * Parsed trusted roots and certificates that one isolate caches: enough for a hundred attestors,
+ * some of which requests may choose.
+ */
 export const MAX_LOADED_TRUSTS = 250
 /** Certificate signatures checked while one chain is looked for: cross-signed certificates would branch without end. */
 export const MAX_CHAIN_CHECKS = 30
@@ -230,7 +254,10 @@ export const OCSP_TIMEOUT_MS = 2000
 export const CRL_TIMEOUT_MS = 5000
 /** How far the beginning of an OCSP response or a CRL may lie ahead, milliseconds: the difference between two clocks. */
 export const REVOCATION_SKEW_MS = 5000
-/** No answer about a certificate is kept longer, milliseconds, however long it counts: a revocation should take effect soon. */
+/**
+ * Longest time a revocation status is cached, milliseconds, however long it is valid: a revocation
+ * should take effect soon.
+ */
 export const MAX_REVOCATION_TTL_MS = 3_600_000
 /** RSA modulus, bits: shorter is breakable, longer only costs time. */
 export const MIN_RSA_BITS = 2048
@@ -252,11 +279,16 @@ export const MAX_PROOF_HASHES = 64
 export const MAX_CHECKPOINT_CHARS = 64 * KIB
 /** A Sigstore trusted root, bytes: the public one takes 7 KiB. */
 export const MAX_TRUSTED_ROOT_BYTES = MIB
-/** One file of a TUF repository has to be here after this long, milliseconds: the largest takes seconds on a slow line. */
+/**
+ * Download of one file of a TUF repository, milliseconds: the largest takes seconds on a slow line.
+ */
 export const TUF_DOWNLOAD_MS = 30_000
-/** From this long before the last key of its kind ends operators are told, days: time for a refresh and a rollout. */
+/** Warn this long before the last key of a kind expires, days: time for a refresh and a rollout. */
 export const TRUST_ENDS_SOON_DAYS = 30
-/** Metadata beside a trusted root that ended this long ago says nobody has refreshed it, days: authorities announce changes months ahead. */
+/**
+ * A trusted root is stale once its TUF metadata has been expired this long, days: authorities
+ * announce changes months ahead.
+ */
 export const TRUST_STALE_DAYS = 90
 /** A KMS reference, characters: the longest ARN KMS documents, plus scheme and endpoint. */
 export const MAX_KMS_REFERENCE_CHARS = 2400
@@ -272,9 +304,15 @@ export const MAX_REDIRECTS = 5
 export const MAX_CONCURRENT_CALLS = 6
 /** One registry request without an answer, milliseconds. */
 export const REGISTRY_CALL_TIMEOUT_MS = 5000
-/** A host that says nothing for so long is silent, milliseconds: registries answer in tenths of a second, and a deadline may end a call early. */
+/**
+ * A host is marked silent after this long without an answer, milliseconds: registries answer in
+ * tenths of a second, and a deadline may end a call early.
+ */
 export const SILENT_AFTER_MS = 1000
-/** For how long nobody waits for a silent host again, milliseconds: the webhooks of one request follow each other faster than that. */
+/**
+ * How long calls to a silent host fail at once, milliseconds: the webhooks of one request follow
+ * each other faster than that.
+ */
 export const SILENCE_MS = 5000
 /** Silent hosts that one seal names: more registries than the images of any object are from. */
 export const MAX_SILENT_HOSTS = 20
@@ -289,7 +327,9 @@ export const REGISTRY_RETRY_DELAY_MS = 200
 export const KMS_KEY_TTL_MS = 300_000
 /** A KMS refusal, milliseconds: short, so that a grant takes effect soon. */
 export const KMS_REFUSAL_TTL_MS = 30_000
-/** A KMS public key past its time that still serves while KMS throttles or does not answer, milliseconds. */
+/**
+ * How long an expired KMS public key is still used while KMS throttles or is down, milliseconds.
+ */
 export const KMS_STALE_MS = 600_000
 /** KMS is left alone this long after it failed while a stale key serves, milliseconds: an outage must not slow every request. */
 export const KMS_STALE_RETRY_MS = 5000
@@ -307,9 +347,15 @@ export const MAX_REGISTRY_TOKEN_TTL_MS = 3_600_000
 export const LOGIN_SLACK_MS = 60_000
 /** A provider that refused a login is left alone this long, milliseconds: short, so that a grant takes effect soon. */
 export const LOGIN_REFUSAL_TTL_MS = 10_000
-/** What a Google service account asserts about itself, milliseconds: the most that Google takes is an hour, seconds are enough. */
+/**
+ * Lifetime of a Google service account's JWT assertion, milliseconds: Google allows an hour, and
+ * seconds would do.
+ */
 export const GOOGLE_ASSERTION_TTL_MS = 300_000
-/** A refresh token of Azure Container Registry, milliseconds: it says no expiry of its own where it is given out, and has three hours. */
+/**
+ * Lifetime of an Azure Container Registry refresh token, milliseconds: three hours, which the
+ * response does not state.
+ */
 export const AZURE_REFRESH_TOKEN_TTL_MS = 10_800_000
 /** A verified fact in an isolate's memory, milliseconds. */
 export const FACT_TTL_MS = 300_000
@@ -335,7 +381,10 @@ export const MAX_ANNOTATIONS_BYTES = 256 * KIB
 /** The readable outcomes record, bytes: what fits beside a seal and other people's annotations. */
 export const MAX_OUTCOMES_BYTES = 64 * KIB
 
-/** Requests of one review to the API server of its cluster: policies that read more read the cluster, not what a Pod is about. */
+/**
+ * Requests of one review to its cluster's API server: a policy that needs more is scanning the
+ * cluster.
+ */
 export const MAX_CLUSTER_CALLS = 50
 /** One answer of an API server, bytes: an object takes up to 1.5 MiB in etcd, a list of a thousand Pods more than this. */
 export const MAX_CLUSTER_ANSWER_BYTES = 4 * MIB
@@ -343,14 +392,20 @@ export const MAX_CLUSTER_ANSWER_BYTES = 4 * MIB
 export const MAX_CLUSTER_REVIEW_BYTES = 8 * MIB
 /** Values in one answer of an API server. */
 export const MAX_CLUSTER_VALUES = 200_000
-/** One request to an API server without an answer, milliseconds: it lies in the path of an admission it waits for itself. */
+/**
+ * Timeout of one request to an API server, milliseconds: that server is itself waiting for this
+ * admission.
+ */
 export const CLUSTER_CALL_TIMEOUT_MS = 3000
-/** A namespace in an isolate's memory, milliseconds: a label that is added or taken away counts this much later. */
+/** How long a namespace is cached, milliseconds: a changed label takes effect this much later. */
 export const NAMESPACE_TTL_MS = 30_000
-/** Namespaces that one isolate keeps, and the bytes of one: what is larger has annotations that nobody asks for often. */
+/**
+ * Namespaces that one isolate caches, and the largest cached, bytes: only unusual annotations
+ * exceed it.
+ */
 export const MAX_CACHED_NAMESPACES = 500
 export const MAX_CACHED_NAMESPACE_BYTES = 16 * KIB
-/** What resources an API group version has, milliseconds: kinds do not change their names. */
+/** How long API discovery is cached, milliseconds: kinds do not change their resource names. */
 export const DISCOVERY_TTL_MS = 600_000
 /** PEM certificates of an API server's authority in the config, characters: a bundle with old and new ones takes a few thousand. */
 export const MAX_CLUSTER_CA_CHARS = 64 * KIB
@@ -391,15 +446,23 @@ export const MAX_POLICY_BUNDLE_VALUES = 1_000_000
 export const POLICY_BUNDLE_TIMEOUT_MS = 5000
 /** How long reviews of a function that has just started wait for its first policy bundle, milliseconds, and a third of their own time at most. */
 export const POLICY_BUNDLE_WAIT_MS = 2000
-/** Looks for the first policy bundle that are under way at the same time: anybody can send requests, and each look may hold a whole bundle. */
+/**
+ * Concurrent fetches of the first policy bundle: anyone can send requests, and each fetch may hold
+ * a whole bundle.
+ */
 export const MAX_POLICY_BUNDLE_REFRESHES = 4
-/** How often a request whose policies somebody else looks for asks whether they are there, milliseconds. */
+/**
+ * How often a request checks whether another one's fetch has brought the policies, milliseconds.
+ */
 export const POLICY_BUNDLE_POLL_MS = 25
-/** Least time between two looks for a policy bundle, milliseconds: each isolate looks for itself. */
+/**
+ * Shortest interval between refreshes of a policy bundle, milliseconds: every isolate refreshes on
+ * its own.
+ */
 export const MIN_POLICY_BUNDLE_REFRESH_MS = 10_000
-/** The place of policy bundles is left alone this long after it failed, milliseconds, or for the time between two looks where that is less. */
+/** Pause after a failed refresh, milliseconds, unless the refresh interval is shorter. */
 export const POLICY_BUNDLE_RETRY_MS = 10_000
-/** The most that the alarm about old policies may wait, milliseconds: thirty days. */
+/** Largest `policyBundle.maxAgeSeconds`, in milliseconds: thirty days. */
 export const MAX_POLICY_BUNDLE_AGE_MS = 2_592_000_000
 /** Clock difference between whoever signs a policy bundle and a function, milliseconds. */
 export const POLICY_BUNDLE_SKEW_MS = 300_000

@@ -13,7 +13,7 @@ export const REVIEWED_ANNOTATION = '.image-policy.k8s.io/'
 
 /** A checked ImageReview. */
 export interface ImageReview {
-  /** In their order, as often as they are there. */
+  /** In the order sent, duplicates included. */
   images: readonly string[]
   /** Those whose keys contain `.image-policy.k8s.io/`. */
   annotations: Readonly<Record<string, string>>
@@ -28,9 +28,10 @@ export interface ImageReviewAnswer {
 }
 
 /**
- * The checked ImageReview of a body (specs/kubernetes-admission.md 9.1). Throws `REVIEW_INVALID` with every bad path, and
- * `IMAGE_LIST_INVALID` for more images than are looked at. Containers, annotations and namespace may be null or missing, and members that
- * it does not know are ignored; kind and version must be right to the letter, because a version in alpha may mean anything by the next.
+ * Parses an ImageReview. Throws `REVIEW_INVALID` with every bad path, and `IMAGE_LIST_INVALID` past
+ * `MAX_REVIEWED_IMAGES`. Containers, annotations and namespace may be null or missing, and unknown
+ * members are ignored. Kind and version must match exactly, because the next version of an alpha
+ * API may change any meaning.
  */
 export function parseImageReview(value: JsonValue): ImageReview {
   const reader = new Reader('ImageReview')
@@ -69,7 +70,7 @@ function readImages(reader: Reader, list: JsonValue | undefined): string[] {
 }
 
 function readAnnotations(reader: Reader, value: JsonValue | undefined): Record<string, string> {
-  // Keys come from outside: without a prototype none of them can mean anything.
+  // No prototype: the keys are untrusted.
   const annotations: Record<string, string> = Object.create(null)
   if (isAbsent(value)) return annotations
   for (const [key, text] of Object.entries(reader.object('spec.annotations', value) ?? {})) {
@@ -81,11 +82,12 @@ function readAnnotations(reader: Reader, value: JsonValue | undefined): Record<s
 }
 
 /**
- * The request that an ImageReview is decided as: the creation of a Pod with every image in all three lists, because a review does not
- * say which of them an image is in, and a rule about one of them must not be passed by naming the image in another. Policies
- * that read anything else of it are refused for image reviews (`policy/image-review-needs.ts`).
+ * The request that an ImageReview is decided as: the creation of a Pod with every image in all
+ * three container lists. A review does not say which list an image is in, and a rule about one list
+ * must not be evaded through another. Policies that read more of the Pod are refused for image
+ * reviews (`policy/analysis/`).
  *
- * @param uid what logs and events know the review by; the API server gives it none
+ * @param uid identifies the review in logs and events; the API server sends none
  */
 export function podRequest(
   { images, annotations, namespace }: ImageReview,

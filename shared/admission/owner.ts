@@ -2,8 +2,9 @@ import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import type { AdmissionRequest } from './types.ts'
 
 /**
- * True for what a controller keeps as it made it: it would write a change back, or take the object for somebody else's and make another, for
- * ever. With a Pod it does neither.
+ * True for an object, other than a Pod, that a controller owns. Such an object must not be patched:
+ * its controller would revert the change, or not recognise the object and create another, for ever.
+ * Controllers do neither with Pods.
  */
 export function isKept({ object, resource }: AdmissionRequest): boolean {
   return isControlled(object) && !(resource.group === '' && resource.resource === 'pods')

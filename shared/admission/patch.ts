@@ -54,10 +54,13 @@ export interface PatchOptions {
 }
 
 /**
- * The document with the operations applied in order; the input is left as it is and shares what did not change. Throws
- * `PATCH_INVALID` at the first operation that does not apply, with the API server's messages. It follows the library
- * the API server uses, also where that differs from RFC 6902 (specs/kubernetes-admission.md 2.11): negative array indices count from
- * the end, `replace` of a missing key sets it, `copy` of a missing key copies null, `test` of a missing key equals null.
+ * The document with the operations applied in order; the input is not modified and shares what did
+ * not change. Throws `PATCH_INVALID`, with the API server's message, at the first operation that
+ * does not apply.
+ *
+ * It follows the API server's library even where that differs from RFC 6902: negative array indices
+ * count from the end, `replace` of a missing key sets it, `copy` of a missing key copies null, and
+ * `test` of a missing key equals null.
  */
 export function applyPatch(
   document: JsonObject,

@@ -2,10 +2,13 @@ import { getOwn, isJsonObject } from '../json.ts'
 import { isKept } from './owner.ts'
 import type { AdmissionRequest } from './types.ts'
 
-/** TokenReviews and SubjectAccessReviews are questions and never stored; the latter are refused with any annotation. */
+/**
+ * TokenReviews and SubjectAccessReviews are never stored, and the latter are rejected if they have
+ * any annotation.
+ */
 const REVIEW_GROUPS: readonly string[] = ['authentication.k8s.io', 'authorization.k8s.io']
 
-/** True for what the mutate phase may change. DELETE has no object, CONNECT's is not stored, and a controller's own is left to it. */
+/** True if mutate may patch the object. DELETE has none, and CONNECT's is not stored. */
 export function isPatchable(request: AdmissionRequest): boolean {
   const { operation, resource } = request
   return (
@@ -17,8 +20,8 @@ export function isPatchable(request: AdmissionRequest): boolean {
 }
 
 /**
- * True for a node's report of a static Pod. That Pod runs from a file on the node, so that a digest written here would only be untrue. Anybody
- * can write the annotation: it counts from nodes alone.
+ * True for a kubelet's mirror of a static Pod. That Pod runs from a file on the node, so a digest
+ * pinned here would be a lie. Anyone can set the annotation, so it is trusted from nodes only.
  */
 export function isMirrorPod({ object, kind, userInfo }: AdmissionRequest): boolean {
   if (object === null || kind.kind !== 'Pod' || !userInfo.groups?.includes('system:nodes'))

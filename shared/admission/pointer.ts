@@ -14,7 +14,7 @@ export function unescapePointer(segment: string): string {
 /** What a pointer can lead into. */
 export type Container = JsonObject | JsonValue[]
 
-/** Where a pointer leads: the container, the key in it, and how to get a document in which the container is another. */
+/** Where a pointer leads. `rebuild` returns a copy of the document with `parent` replaced. */
 export interface Target {
   parent: Container
   key: string

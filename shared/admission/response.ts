@@ -29,9 +29,9 @@ export interface ResponseReview {
 }
 
 /**
- * The AdmissionReview that carries a decision. It passes every check the API server makes (specs/kubernetes-admission.md 2.8), whatever the
- * decision holds: a denial has a code ≥ 400 and a message and no patch, a validate answer never has a patch, warnings and audit
- * annotations are cleaned and cut to what the API server keeps.
+ * The AdmissionReview that carries a decision. It passes the API server's response checks whatever
+ * the decision holds: a denial has a code ≥ 400, a message and no patch; a validate answer never
+ * has a patch; warnings and audit annotations are cleaned and cut to what the API server keeps.
  */
 export function toReview(uid: string, decision: Decision, phase: Phase): ResponseReview {
   const response: AdmissionResponse = { uid, allowed: decision.allowed }
@@ -138,8 +138,8 @@ function causesOf(causes: Causes): Causes {
 const UNPRINTABLE = /[\p{Cc}\p{Cs}]/gu
 
 /**
- * Warnings on one line each, without duplicates. As long as all of them fit, the API server takes them whole; past that it cuts each one, and the
- * last says how many did not fit.
+ * One line per warning, without duplicates. The API server takes them whole while their total fits;
+ * past that each is cut as it would cut them, and a last one counts those left out.
  */
 function cleanWarnings(warnings: readonly string[]): string[] {
   const lines = warnings.map((each) => each.replace(/\s+/g, ' ').replace(UNPRINTABLE, '').trim())
@@ -208,8 +208,8 @@ export interface VerifiedResponse {
 }
 
 /**
- * What a webhook answered, after the checks and with the messages of the API server (specs/kubernetes-admission.md 2.8). Throws
- * `RESPONSE_INVALID` where the API server reports a failed call, `PATCH_INVALID` for a patch that cannot be decoded.
+ * Checks a webhook's answer as the API server does, with its messages. Throws `RESPONSE_INVALID`
+ * where that reports a failed call, and `PATCH_INVALID` for a patch that cannot be decoded.
  */
 export function verifyResponse(review: JsonValue, uid: string, phase: Phase): VerifiedResponse {
   const response = isJsonObject(review) ? getOwn(review, 'response') : undefined

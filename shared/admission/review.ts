@@ -13,9 +13,9 @@ import {
 const OPERATIONS: readonly string[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
 
 /**
- * The checked request of an AdmissionReview as the API server sends it (specs/kubernetes-admission.md 4). Throws `REVIEW_INVALID` with
- * every bad path. What it keeps is copied, so that later changes to the envelope do not reach it; only `object` and
- * `oldObject` are adopted as they are. Members it does not know are ignored: a newer API server may send more.
+ * Parses the request of an AdmissionReview. Throws `REVIEW_INVALID` with every bad path. Everything
+ * but `object` and `oldObject` is copied, so that later changes to the input do not reach it.
+ * Unknown members are ignored: a newer API server may send more.
  */
 export function parseReview(value: JsonValue): AdmissionRequest {
   const reader = new Reader()
@@ -193,7 +193,7 @@ function readUserInfo(
   if (!isAbsent(groups)) out.groups = reader.texts(`${path}.groups`, groups)
   const extra = getOwn(object, 'extra')
   if (!isAbsent(extra)) {
-    // Keys come from outside: without a prototype none of them can mean anything.
+    // No prototype: the keys are untrusted.
     const lists: Record<string, string[]> = Object.create(null)
     for (const [key, member] of Object.entries(reader.object(`${path}.extra`, extra) ?? {})) {
       lists[key] = isAbsent(member) ? [] : reader.texts(`${path}.extra[${quote(key)}]`, member)
@@ -223,7 +223,9 @@ function readObject(
   return object
 }
 
-/** Which of the two objects the API server sends for an operation (specs/kubernetes-admission.md 4, "Per operation"). */
+/**
+ * Checks that `object` and `oldObject` are present as the API server sends them for the operation.
+ */
 function checkOperation(
   reader: Reader,
   operation: Operation,

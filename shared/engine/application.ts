@@ -7,8 +7,8 @@ import type { Isolate } from './isolate.ts'
 import type { EngineCall } from './types.ts'
 
 /**
- * Of the policies that a call is about and whose constraints match, those that are to be evaluated on the subject of a request, and what is
- * settled about the others: match conditions and exceptions are asked. What they need to know of the namespace is looked up.
+ * Applies match conditions and exceptions to the selected policies, reading the request's namespace
+ * from the cluster when one of them needs it.
  */
 export async function applyPolicies(
   selected: readonly PreparedPolicy[],

@@ -4,7 +4,10 @@ import type { Inquiry } from './facts/inquiry.ts'
 import type { Learned } from './facts/settled.ts'
 import type { AppliedCheck, AppliedPolicy } from './types.ts'
 
-/** The findings of a request as plain data, for events. Every member is there, so that all of them have one shape. */
+/**
+ * The findings of a request as plain data for events. Every member is always set, so that all
+ * objects share one shape.
+ */
 export function appliedPolicies(findings: readonly Finding[], inquiry: Inquiry): AppliedPolicy[] {
   return findings.map((finding) => {
     const { policy } = finding.prepared

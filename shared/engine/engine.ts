@@ -3,7 +3,10 @@ import { createMutate } from './mutate.ts'
 import type { Engine } from './types.ts'
 import { createValidate } from './validate.ts'
 
-/** Both flows of image policies over one isolate. A function that serves one phase only takes `createMutate` or `createValidate`. */
+/**
+ * Both phases over one isolate. A function that serves a single phase uses `createMutate` or
+ * `createValidate`, to keep the other out of its bundle.
+ */
 export function createEngine(options: EngineOptions): Engine {
   const isolate = createIsolate(options)
   return { mutate: createMutate(isolate), validate: createValidate(isolate) }

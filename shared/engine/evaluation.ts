@@ -14,7 +14,7 @@ import type { Learned, Settled } from './facts/settled.ts'
 import type { Pass } from './facts/types.ts'
 import { outage } from './messages/outage.ts'
 
-/** A check of a signature or an attestation that did not help, and why: for the people who read the denial. */
+/** Why a signature or attestation did not verify, for the reader of a denial. */
 export interface Reason {
   image: string
   attestor: string
@@ -22,40 +22,40 @@ export interface Reason {
   reason: string
 }
 
-/** What one applied policy found, `required` not asked yet. */
+/** The result of one policy for one request. */
 export interface Finding {
   prepared: PreparedPolicy
-  /** `skip`, or `pass` with `exempt`, where an exception is about the whole policy. */
+  /** `skip`, or `pass` with `exempt`, when an exception covers the whole policy. */
   status: 'pass' | 'fail' | 'error' | 'skip'
   message: string
   auditAnnotations: Readonly<Record<string, string>>
-  /** The matched images without the exempt ones, empty where they could not be found out. */
+  /** The matched images without the exempt ones; empty if they could not be extracted. */
   images: readonly string[]
-  /** The one that failed the policy, where it is one. */
+  /** The image that failed the policy, if a single one did. */
   image?: string
   /** The policy failed because that image has no digest. */
   isUnpinned?: true
-  /** The mutate phase was to speak for the policy and did not. */
+  /** The seal does not list the policy as evaluated (`onMissing: deny`). */
   isMissing?: true
-  /** Names of the exceptions that let something in, or allow values; at least one. */
+  /** Names of the exceptions that exempted something or allowed values; never empty. */
   exceptions?: readonly string[]
-  /** The exceptions are about the whole policy: it was not evaluated. */
+  /** An exception covers the whole policy, so it was not evaluated. */
   exempt?: true
-  /** Images that are exempt, by exception. */
+  /** Exempt image → name of its exception. */
   exempted?: ReadonlyMap<string, string>
-  /** What was learned about the images. */
+  /** The verifications made for the images. */
   learned?: readonly Learned[]
-  /** Also beside a pass: `required` may still turn it into a failure. */
+  /** Also set on a pass, which `required` may still turn into a failure. */
   reasons: readonly Reason[]
   failedOpen?: true
-  /** The object was so before an update that brings in no image: that is told, and refuses nothing. */
+  /** The object already failed before this update, which adds no image: reported, not denied. */
   standing?: true
 }
 
-/** What exceptions say about single images, by policy. */
+/** Exceptions for single images, by policy. */
 export type Exemptions = ReadonlyMap<PreparedPolicy, PartialExemption>
 
-/** The policies of a request that are to be evaluated, and what is settled about the others without an evaluation. */
+/** The policies left to evaluate, and the findings of those that need no evaluation. */
 export interface Applied {
   policies: readonly PreparedPolicy[]
   exemptions: Exemptions
@@ -63,9 +63,9 @@ export interface Applied {
 }
 
 /**
- * Evaluates match conditions and exceptions: policies without a match are gone; those that could not tell, and those that an exception
- * is about as a whole, already have their finding. `now` is the time of the review, epoch milliseconds;
- * `counting` names the exceptions that count, all of them when absent.
+ * Evaluates match conditions and exceptions. Unmatched policies are dropped; a policy whose
+ * conditions fail, or that an exception covers entirely, gets its finding at once. `now` gives
+ * epoch milliseconds; `enabled` names the cluster's exceptions, all when absent.
  */
 export function applyConditions(
   policies: readonly PreparedPolicy[],
@@ -100,8 +100,9 @@ function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding 
 }
 
 /**
- * Evaluates the policies to their end. Each of at most `MAX_SETTLE_ROUNDS` rounds runs every policy that still waits; between two
- * rounds everything they asked for is found out together. Never throws.
+ * Evaluates the policies to completion. CEL never awaits: each round runs every policy that is
+ * still pending, then all host calls they made are answered concurrently. At most
+ * `MAX_SETTLE_ROUNDS` rounds. Never throws.
  */
 export async function evaluateAll(
   policies: readonly PreparedPolicy[],
@@ -116,7 +117,7 @@ export async function evaluateAll(
       if (found !== undefined) findings.set(prepared, found)
     }
     if (findings.size === policies.length || round === MAX_SETTLE_ROUNDS) break
-    // What a call waits for may be its own code: that is no round.
+    // Loading the code for a rare call does not use up a round.
     if (await ledger.loadRare()) round--
     else await inquiry.settle(ledger.takePending(), ledger)
   }
@@ -128,9 +129,11 @@ export async function evaluateAll(
 }
 
 /**
- * One evaluation, or undefined while it waits. Signatures that could not be checked are left out of a count only for policies that
- * more of them never hurt, so that a pass is a pass. Anything else the policy must also say with them counted as good; otherwise
- * it cannot be told.
+ * One evaluation, or undefined while a host call is pending.
+ *
+ * For a policy that more signatures can never hurt, inconclusive ones are first counted as bad, so
+ * a pass is certain. Any other result stands only if it is the same with them counted as good;
+ * otherwise the finding is an error.
  */
 function evaluateOnce(
   prepared: PreparedPolicy,
@@ -155,14 +158,14 @@ function evaluateOnce(
   }
 }
 
-/** An exception that applies and exempts none of the images is not why anything is let in. */
+/** Names the exceptions that had an effect; one that matches but exempts no image is left out. */
 function withExceptions(found: Finding, exemption: PartialExemption | undefined): Finding {
   if (exemption === undefined) return found
   const exceptions = new Set([...exemption.withValues, ...(found.exempted?.values() ?? [])])
   return exceptions.size === 0 ? found : { ...found, exceptions: [...exceptions].sort() }
 }
 
-/** An error of a policy. Who did not answer stands first, where that is what the message is about. */
+/** An error finding. If an outage caused it, the message starts with the service that is down. */
 function failed(
   prepared: PreparedPolicy,
   message: string,
@@ -179,7 +182,7 @@ function failed(
   return { ...finding(prepared, 'error', text), learned }
 }
 
-/** What kept a check, or the payload of a good attestation, from being read. */
+/** The error that prevented a verification, or the reading of a verified attestation's payload. */
 function unreadOf(settled: Settled): AdmissionError | undefined {
   if (settled.status === 'inconclusive') return settled.error
   return 'unread' in settled ? settled.unread : undefined
@@ -208,7 +211,7 @@ function learnedOf(
   return images.flatMap((image) => ledger.learned(policy, image))
 }
 
-/** Why signatures and attestations did not count, where any was looked at. */
+/** Why signatures and attestations did not verify. */
 function reasonsOf(learned: readonly Learned[]): Reason[] {
   const reasons: Reason[] = []
   for (const { asked, settled } of learned) {

@@ -14,10 +14,13 @@ import { requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
 
-/** Whose review it is: a path of reviews has neither a scope nor names of policies. */
+/** The caller of an image review, whose route has neither a scope nor policy names. */
 export type ImageReviewCall = Omit<EngineCall, 'scope' | 'policies'>
 
-/** Decides about one ImageReview; `uid` is what it is known by. Never throws for anything a review or the outside world can cause. */
+/**
+ * Decides one ImageReview; `uid` identifies it in logs. Never throws for anything a review or the
+ * outside world can cause.
+ */
 export type DecideImageReview = (
   review: ImageReview,
   uid: string,
@@ -27,9 +30,12 @@ export type DecideImageReview = (
 const SCOPES = ['ivpol', 'nivpol'] as const
 
 /**
- * The flow of ImageReviews: the policies of the cluster and those of the namespace, each on its own as the webhooks ask them, on the Pod that
- * stands for the review. Everything is verified live, whatever `outcomes.onMissing` says, because a review has no place for a seal.
- * A policy that a review cannot decide denies, and so does the lack of any that is asked: no deployment has either, unless its policies come from elsewhere.
+ * Decides ImageReviews by evaluating cluster-wide and namespaced policies, separately as the
+ * webhooks do, on a Pod that stands for the review. Everything is verified live whatever
+ * `outcomes.onMissing` says, because a review cannot carry a seal.
+ *
+ * It denies if a policy needs more than a review carries, or if no policy covers Pods. A checked
+ * deployment has neither problem; this guards policies from any other source.
  */
 export function createImageReview(isolate: Isolate): DecideImageReview {
   const needs = new KnownNeeds()
@@ -53,7 +59,7 @@ async function decideReview(
   needs: KnownNeeds,
 ): Promise<EngineDecision> {
   const subject = viewOf(podRequest(review, uid))
-  // One for both, so that each image is resolved once and has one digest for all of them.
+  // Shared by both scopes, so that each tag is resolved once, to one digest.
   const inquiry = isolate.inquiryFor(call)
   const findings = await Promise.all(
     SCOPES.map((scope) => findingsOf(subject, { ...call, scope, policies: [] }, isolate, inquiry)),
@@ -64,14 +70,20 @@ async function decideReview(
   return verdictOn(told, inquiry, 'unused')
 }
 
-/** Conditions that fail for more images than the real Pod has where they are may hold for that one: nobody can tell. */
+/**
+ * Turns failing open into an error where match conditions read the images. The stand-in Pod lists
+ * every image in every container list, so conditions that fail on it might hold for the real Pod.
+ */
 function withoutDoubt(finding: Finding, { isAskedByImages }: ReviewNeeds): Finding {
   if (finding.failedOpen === undefined || !isAskedByImages) return finding
   const { failedOpen: _, ...told } = finding
   return { ...told, status: 'error' }
 }
 
-/** What policies of one scope found. What counts as evidence for one scope counts for no other: anybody may write policies in a namespace. */
+/**
+ * The findings of one scope. Each has its own ledger: tenants write namespaced policies, whose
+ * evidence must not satisfy a cluster-wide one.
+ */
 async function findingsOf(
   subject: RequestView,
   call: EngineCall,
@@ -86,7 +98,7 @@ async function findingsOf(
   return requireEvidence([...findings, ...evaluated], subject, ledger)
 }
 
-/** Undefined when every policy of the cluster can be asked. */
+/** Why the review cannot be decided; undefined when it can. */
 function whyUndecidable(
   { namespace }: ImageReview,
   policies: readonly CompiledPolicy[],
@@ -110,7 +122,7 @@ function whyUndecidable(
   return isAnyAsked ? undefined : 'no policy of this cluster is about the creation of Pods'
 }
 
-/** Whether it is about a request depends on there being a namespace, which that of a Pod always has. */
+/** True for a policy that matches only requests with a namespace, which a real Pod always has. */
 function isOfNamespaces({ namespace, matchConstraints }: CompiledPolicy): boolean {
   return (
     namespace !== undefined ||
@@ -118,7 +130,7 @@ function isOfNamespaces({ namespace, matchConstraints }: CompiledPolicy): boolea
   )
 }
 
-/** What policies need, found out once for the exceptions of each cluster. */
+/** Caches `reviewNeeds` by policy and by the cluster's set of exceptions. */
 class KnownNeeds {
   readonly #known = new WeakMap<CompiledPolicy, Map<ReadonlySet<string> | undefined, ReviewNeeds>>()
 

@@ -11,12 +11,12 @@ import type { Live } from './facts/types.ts'
 import { policiesFor } from './selection.ts'
 import type { EngineCall } from './types.ts'
 
-/** What an engine is made of. */
+/** The policies and ports of an engine. */
 export interface EngineOptions {
   policies: readonly CompiledPolicy[]
-  /** Registry and verifier, loaded when something has to be found out live. */
+  /** Registry client and verifier, loaded with the first live verification. */
   live: () => Promise<Live>
-  /** What answers policies that ask for more than images, loaded when one does; without it only what needs nobody is answered. */
+  /** Cluster and HTTP access, loaded when a policy first uses it. Without it such calls fail. */
   context?: () => Promise<ContextPorts>
   /** Keys of the seal. Without them every validate call verifies live. */
   keyRing?: KeyRing
@@ -25,10 +25,10 @@ export interface EngineOptions {
   now: () => number
 }
 
-/** What the requests of one isolate share: settled values only, never anything of a request under way. */
+/** What the requests of one function instance share: settled values only, nothing in flight. */
 export interface Isolate {
   options: EngineOptions
-  /** The policies that are about a request, prepared. */
+  /** The prepared policies whose `matchConstraints` match the request. */
   select(request: AdmissionRequest, call: EngineCall): Promise<PreparedPolicy[]>
   /** A new inquiry for one request. */
   inquiryFor(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Inquiry
@@ -36,7 +36,7 @@ export interface Isolate {
 
 const NOBODY = async (): Promise<ContextPorts> => ({})
 
-/** The shared part of an engine's flows. */
+/** The state that both phases of an engine share. */
 export function createIsolate(options: EngineOptions): Isolate {
   const { live, now, context = NOBODY } = options
   const resolved = new Cache<Attestor>(MAX_RESOLVED_ATTESTORS)

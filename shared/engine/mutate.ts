@@ -28,9 +28,12 @@ import { requireEvidence } from './required.ts'
 import type { Engine, EngineCall, EngineDecision } from './types.ts'
 
 /**
- * The mutate flow: pins digests, evaluates the policies on the pinned object, writes what that proved. It always allows and never
- * throws for anything a request can cause; what it could not do, validate does or refuses. Upstream denies here already when a digest
- * cannot be resolved; here the record says so in upstream's words, and validate denies with them.
+ * The mutate phase: pins digests, evaluates the policies on the pinned object and seals what that
+ * proved. It always allows and never throws for anything a request can cause; validate makes up for
+ * what it could not do, or denies.
+ *
+ * Kyverno denies in this phase when a digest cannot be resolved. Here its message goes into the
+ * outcomes annotation, and validate denies with it.
  */
 export function createMutate(isolate: Isolate): Engine['mutate'] {
   return async (request, call) => {
@@ -81,10 +84,10 @@ async function mutate(
     patch: [...kept, ...pinning.patches, ...annotationsOn(pinned, sealed.annotations)],
     warnings: [
       ...unpinnedWarnings(pinning.failures, findings),
-      // What denies is said by the validate phase, which may warn of it as well.
+      // Deny policies are reported by validate, their warnings included.
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,
-      // The validate phase will know no reasons of its own.
+      // Under `deny` validate verifies nothing itself, so only this phase knows the reasons.
       ...(options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
     ],
     record: {
@@ -98,8 +101,8 @@ async function mutate(
 }
 
 /**
- * An UPDATE without a new image leaves the object as it was: its annotations too, or whoever applies the same manifest again would change it, and
- * whoever copies them would copy for ever.
+ * An UPDATE without a new image keeps the old object's annotations. Otherwise re-applying a
+ * manifest would change the object, and controllers that copy annotations would loop.
  */
 function unchanged(request: AdmissionRequest, kept: readonly JsonPatchOperation[]): EngineDecision {
   const annotations = {
@@ -128,7 +131,7 @@ function annotationsOn(
   return (request.subResource ?? '') === '' ? annotationPatch(request.object, values) : []
 }
 
-/** Nothing was proved, so what came in is removed. */
+/** After a fault nothing was proved, so incoming outcomes and seal are removed. */
 function unmutated(request: AdmissionRequest, error: AdmissionError): Decision {
   return admitted({
     patch: annotationsOn(request, {}),

@@ -15,16 +15,16 @@ export interface Pinning {
   failures: readonly PinningFailure[]
 }
 
-/** What a policy wanted pinned and could not be. */
+/** A policy's images that could not be pinned. */
 export interface PinningFailure {
   policy: CompiledPolicy
-  /** Who does not answer, and upstream's text, of the rule `mutateDigest`: every image with why its digest could not be resolved. */
+  /** The outage prefix and Kyverno's `mutateDigest` message, listing each image and its error. */
   message: string
 }
 
 /**
- * Pins every image without a digest that a policy with `mutateDigest` is about, each to what its tag means now. Only images of Pod
- * specs have a place to write to; what a custom extractor finds is left as it is (image-validating-policy.md 3.5).
+ * Pins each tag that a policy with `mutateDigest` matches to its current digest. Only images in a
+ * Pod spec have a known place to patch; as in Kyverno, those from custom extractors are left alone.
  */
 export async function pinImages(
   policies: readonly PreparedPolicy[],
@@ -77,8 +77,8 @@ function byPolicy(
 }
 
 /**
- * The digest by the logins of the first policy that can tell: every one of them wants the image pinned, and each then verifies that
- * digest with its own. Throws what the first was told.
+ * Resolves with each policy's logins until one succeeds; every policy then verifies that digest
+ * with its own. Throws the first error.
  */
 async function digestOf(
   image: string,
@@ -97,7 +97,10 @@ async function digestOf(
   throw faults[0]
 }
 
-/** An update leaves the images alone that were there before: another text would start their containers again. */
+/**
+ * The unpinned images that the request adds. Rewriting an existing one would restart its
+ * containers.
+ */
 export function imagesToPin(prepared: PreparedPolicy, subject: RequestView): readonly string[] {
   if (!prepared.policy.mutateDigest) return []
   const images = imagesOf(prepared, subject)

@@ -3,9 +3,9 @@ import type { Finding } from './evaluation.ts'
 import type { CallLedger } from './facts/ledger.ts'
 
 /**
- * The findings with `required` enforced (image-validating-policy.md 3.9): every matched image of a policy that passed must have been
- * verified by some policy of this request, by a signature or an attestation. The first image that was not turns the pass into a
- * failure. Exempt images are nobody's to verify, and neither are those of an object that is deleted.
+ * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
+ * been verified, by signature or attestation, by some policy of this request. The first that was
+ * not turns the pass into a failure. Exempt images and DELETE requests need no evidence.
  */
 export function requireEvidence(
   findings: readonly Finding[],
@@ -22,7 +22,7 @@ export function requireEvidence(
   })
 }
 
-/** True where a policy wants evidence of an image that nobody has verified so far. */
+/** True if the policy has `required` and one of its images is not verified yet. */
 export function lacksEvidence({ prepared, images }: Finding, ledger: CallLedger): boolean {
   return prepared.policy.required && images.some((image) => ledger.evidence(image) !== 'verified')
 }

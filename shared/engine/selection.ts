@@ -5,8 +5,9 @@ import { type CompiledPolicy, compareTexts, policyKey } from '../policy/types.ts
 import type { EngineCall } from './types.ts'
 
 /**
- * A function giving the policies that are about a request, by key and then by variant: those of its route, then those whose
- * matchConstraints match. Each policy is prepared when it matches for the first time, so that a cold start plans only what it uses.
+ * Returns the function that selects a request's policies: those of its route whose
+ * `matchConstraints` match, ordered by key and autogen variant. A policy is prepared on its first
+ * match, so that a cold start plans only what it uses.
  */
 export function policiesFor(
   policies: readonly CompiledPolicy[],
@@ -33,7 +34,7 @@ export function policiesFor(
 
 type Keyed = { key: string; policy: CompiledPolicy }
 
-/** The cluster policies are those of `undefined`. */
+/** Policies by namespace; cluster-wide ones are under `undefined`. */
 function grouped(policies: readonly CompiledPolicy[]): Map<string | undefined, Keyed[]> {
   const inOrder = policies
     .map((policy) => ({ key: policyKey(policy), policy }))
@@ -51,7 +52,7 @@ function grouped(policies: readonly CompiledPolicy[]): Map<string | undefined, K
   return groups
 }
 
-/** No policy is in the namespace of what is in none: cluster-scoped objects are no namespaced policy's business. */
+/** The group to search. A cluster-scoped object gets `''`, which holds no namespaced policy. */
 function namespaceOf({ namespace }: AdmissionRequest, { scope }: EngineCall): string | undefined {
   return scope === 'ivpol' ? undefined : (namespace ?? '')
 }

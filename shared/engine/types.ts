@@ -2,7 +2,7 @@ import type { Phase } from '../admission/response.ts'
 import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/types.ts'
 import type { AutogenConfig, CompiledPolicy, ValidationAction } from '../policy/types.ts'
 
-/** What was asked of the functions: one of the phases of a webhook, or to review images. */
+/** The kind of call: a webhook phase or an image review. */
 export type ReviewPhase = Phase | 'image-review'
 
 /** Who asks and what for: from the authenticated route, never from the body. */
@@ -10,32 +10,37 @@ export interface EngineCall {
   cluster: string
   /** `ivpol` sees cluster policies, `nivpol` those of the request's namespace. */
   scope: 'ivpol' | 'nivpol'
-  /** Policy names of the path, without namespaces; empty means every policy of this cluster. One that no policy has selects nothing. */
+  /**
+   * Policy names from the URL, without namespaces; empty means all. An unknown name selects
+   * nothing.
+   */
   policies: readonly string[]
   /** Keys (`policyKey`) of the policies of this cluster; absent means all. */
   granted?: ReadonlySet<string>
-  /** Exceptions that count in this cluster, `namespace/name`; absent means all. */
+  /** The exceptions enabled for this cluster, as `namespace/name`; absent means all. */
   exceptions?: ReadonlySet<string>
-  /** Ends when the answer must be on its way. */
+  /** Aborts at the deadline for the answer. */
   signal: AbortSignal
-  /** From the beginning of the call until then, milliseconds; plenty when absent. */
+  /** Milliseconds from the start of the call to that deadline; unlimited when absent. */
   timeMs?: number
 }
 
-/** A Decision and, for events, what each applied policy found; worked out when it is called, because most requests need none. */
+/**
+ * A Decision with each policy's result for events, computed lazily because most requests emit none.
+ */
 export interface EngineDecision extends Decision {
   applied?: () => readonly AppliedPolicy[]
   /** The denial that a cluster in audit mode let in. */
   audited?: AdmissionStatus
 }
 
-/** The two flows over one engine. Neither throws for anything a request or the outside world can cause. */
+/** The two phases. Neither throws for anything a request or the outside world can cause. */
 export interface Engine {
   mutate(request: AdmissionRequest, call: EngineCall): Promise<EngineDecision>
   validate(request: AdmissionRequest, call: EngineCall): Promise<EngineDecision>
 }
 
-/** What is known of an image through one attestor, and from where: the seal, an earlier verdict of this isolate, or found out for this request. */
+/** One verification of an image by an attestor, and where its result came from. */
 export interface AppliedCheck {
   image: string
   attestor: string
@@ -56,7 +61,7 @@ export interface AppliedPolicy {
   status: 'pass' | 'fail' | 'error' | 'skip' | 'warn'
   message: string
   auditAnnotations: Readonly<Record<string, string>>
-  /** The matched images, empty where they could not be found out. */
+  /** The matched images; empty if they could not be extracted. */
   images: readonly string[]
   checks: readonly AppliedCheck[]
   /** Exceptions that were used, `namespace/name`. */

@@ -23,8 +23,8 @@ import type { Engine, EngineCall, EngineDecision } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
 
 /**
- * The validate flow: evaluates the policies on the final object with what the seal proves, live for the rest, and decides. It never
- * throws for anything a request can cause; what goes wrong denies.
+ * The validate phase: evaluates the policies on the final object, with facts from the seal and live
+ * for the rest, and decides. It never throws for anything a request can cause; any fault denies.
  */
 export function createValidate(isolate: Isolate): Engine['validate'] {
   return async (request, call) => {
@@ -63,7 +63,7 @@ async function validate(
   const ledger = new CallLedger(handOver.facts, { isSealed })
   const evaluated = await evaluateAll(covered, subject, { ledger, inquiry, exemptions })
   if (concerned.length < selected.length && evaluated.some((each) => lacksEvidence(each, ledger))) {
-    // Policies without a say in this request still bring the evidence that others require.
+    // Policies that do not judge this request may still supply evidence that others require.
     const others = selected.filter((each) => !concerned.includes(each))
     const rest = await applyPolicies(others, subject, call, isolate, inquiry)
     await evaluateAll(rest.policies, subject, { ledger, inquiry, exemptions: rest.exemptions })
@@ -78,7 +78,11 @@ async function validate(
   return verdictOn(await markStanding(findings, subject, standing), inquiry, handOver.use)
 }
 
-/** Of the policies that match, those that have to judge the request. Objects live on after their creation, and most of what happens to them is nobody's business. */
+/**
+ * The matching policies that have to judge the request. A controller-owned workload is left to the
+ * judgement of its Pods, and an update without a new image to the policies that read what it
+ * changes.
+ */
 async function concernedOf(
   selected: readonly PreparedPolicy[],
   subject: RequestView,
@@ -99,7 +103,9 @@ async function concernedOf(
   return concerned.filter((each) => isAffected(each, subject))
 }
 
-/** The mutate phase pins only what an update brings in, and nothing lasting is known of a tag that stood there before. */
+/**
+ * False for a tag that the old object already had: mutate pins and seals only what an update adds.
+ */
 function canBeSealed(image: string, { update }: RequestView): boolean {
   return update === undefined || update.images.added.has(image) || isPinned(image)
 }

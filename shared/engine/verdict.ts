@@ -10,7 +10,7 @@ import type { SealUse } from './hand-over/open.ts'
 import { toRecord, toResults, warningsOf } from './messages/reporting.ts'
 import type { EngineDecision } from './types.ts'
 
-/** The decision that follows from everything policies found about a request. `seal` says how its seal was used. */
+/** The decision that follows from the findings. `seal` goes into the log line. */
 export function verdictOn(
   findings: readonly Finding[],
   inquiry: Inquiry,
@@ -26,7 +26,7 @@ export function verdictOn(
   }
 }
 
-/** The denial of what could not be decided. What went wrong inside is for the log: the text of an unexpected fault may hold anything. */
+/** The denial after a fault. The text of an internal one goes to the log only. */
 export function unvalidated(error: AdmissionError): Decision {
   const { code, message } = error
   return { ...errorDecision(publicFault(error)), record: { error: code, message } }

@@ -29,10 +29,12 @@ export function hasAnnotations(object: JsonObject | null): boolean {
 }
 
 /**
- * Patches after which the object has exactly these values under our two keys, whatever came in: what is there is overwritten or, when
- * there is nothing to write, removed. `/metadata/annotations` is created only where it is absent or null. Empty for no object
- * (DELETE) and when everything is already as it should be. A value that would take the object past the API server's
- * limit for annotations is not written, the record before the seal: the object would be refused for it.
+ * Patches that leave exactly these values under our two keys, overwriting or removing whatever came
+ * in. `/metadata/annotations` is created only where it is absent or null. Empty without an object
+ * (DELETE) and when nothing would change.
+ *
+ * A value that would exceed the API server's limit for annotations, and get the object refused, is
+ * dropped: the outcomes first, then the seal.
  */
 export function annotationPatch(
   object: JsonObject | null,

@@ -17,13 +17,17 @@ export interface SealBody {
 }
 
 /**
- * The bytes of a seal's body. Texts that repeat are written once and referred to by their index, so that hundreds of facts fit:
- * `{iat, exp, policies: [[name, hash, evaluated]], functions, images, attestors, facts: [[policy, function, image, attestor]]}`. An attestor
- * that expressions gave texts is `[name, hash of them]`. A fact
- * about an attestation has two more, into `attestations` and `blobs: [[digest, size]]`, which are there only with such facts: who knows
- * neither refuses the body. `record` and `silent: [[host, milliseconds]]` are optional, and whoever does not know them does without.
- * The digest of a fact is the end of its image; facts about images that are not pinned to theirs are left
- * out. Throws `SEAL_TOO_LARGE`.
+ * The bytes of a seal's body. Repeated strings stand once in a table and are referred to by index,
+ * so that hundreds of facts fit: `{iat, exp, policies: [[name, hash, evaluated]], functions,
+ * images, attestors, facts: [[policy, function, image, attestor]]}`. An attestor with expressions
+ * is `[name, hash of their results]`.
+ *
+ * A fact about an attestation has two more indices, into `attestations` and `blobs: [[digest,
+ * size]]`. These tables exist only with such facts, and a reader that predates them refuses the
+ * body. `record` and `silent: [[host, milliseconds]]` are optional, and older readers ignore them.
+ *
+ * A fact's digest is the suffix of its image; facts about unpinned images are left out. Throws
+ * `SEAL_TOO_LARGE`.
  */
 export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
   const policies = new Table()

@@ -3,9 +3,9 @@ import { getOwn, isJsonObject } from '../json.ts'
 import type { SealContext } from './types.ts'
 
 /**
- * What a seal of this request is bound to (specs/signatures.md 4.7): the same in the mutate and the validate phase of one API request, and
- * different for any other cluster, resource, namespace, operation or name. It cannot hold the uids of the request and of the
- * object: each call has its own, and the object gets its own between the phases.
+ * What a seal is bound to: the same in both phases of one API request, and different for any other
+ * cluster, resource, namespace, operation or name. No uid can be part of it: each webhook call has
+ * its own, and the object gets one between the phases.
  *
  * @param cluster from the authenticated route, never from the body
  */
@@ -23,7 +23,7 @@ export function sealContext(request: AdmissionRequest, cluster: string): SealCon
   }
 }
 
-/** Where the API server makes the name up, it does so between the phases: what stays the same is `generateName`. */
+/** A generated name appears only between the phases, so the seal is bound to `generateName`. */
 function sealedName({ operation, object, name }: AdmissionRequest): SealContext['name'] {
   const metadata = object === null ? undefined : getOwn(object, 'metadata')
   const generateName = isJsonObject(metadata) ? getOwn(metadata, 'generateName') : undefined

@@ -1,7 +1,7 @@
 import { pinnedDigest } from '../image/pin.ts'
 import type { Fact, Outcomes } from './types.ts'
 
-/** What a fact is about: two that are about the same are one. */
+/** The members that identify a fact. */
 export type FactAbout = Pick<Fact, 'policyHash' | 'function' | 'image' | 'attestor'> & {
   attestation?: string | undefined
   material?: string | undefined
@@ -60,7 +60,8 @@ export function isLasting(fact: Pick<Fact, 'image' | 'digest'>): boolean {
 function factKey(about: FactAbout): string {
   const { policyHash, function: name, image, attestor, attestation, material } = about
   if (attestation === undefined && material === undefined) {
-    // Most facts, hundreds in a large seal. With the length of the attestor no two run together, nor is any the JSON of a list.
+    // The fast key for most facts. The attestor's length makes it unambiguous, and it never starts
+    // like the JSON below.
     return `${policyHash}|${name}|${attestor.length}|${attestor}${image}`
   }
   return JSON.stringify([policyHash, name, image, attestor, attestation ?? null, material ?? null])

@@ -7,10 +7,11 @@ import type { OutcomeRecord } from './types.ts'
 const FIRST_CUT = 8192
 
 /**
- * The text of the outcomes annotation as Kyverno 1.18 writes it (specs/image-validating-policy.md, appendix A): policy name → record, names sorted, empty
- * fields left out, Go's escapes; a policy that does not match the object is `{}` (undefined here). Too large a record loses
- * first the length of its messages, then the properties, then everything but the status; no policy is left out. Undefined when
- * not even that fits in `MAX_OUTCOMES_BYTES`.
+ * The outcomes annotation as Kyverno 1.18 writes it: policy name → record, names sorted, empty
+ * fields left out, Go's escapes, `{}` (undefined here) for a policy that does not match.
+ *
+ * If it is too large, messages are shortened, then properties dropped, then all but the status; no
+ * policy is left out. Undefined when even that exceeds `MAX_OUTCOMES_BYTES`.
  */
 export function formatOutcomes(
   records: ReadonlyMap<string, OutcomeRecord | undefined>,
@@ -28,7 +29,7 @@ export function formatOutcomes(
   return fits(statuses, maxBytes) ? statuses : undefined
 }
 
-/** What a seal knows the text of a record by. */
+/** The hash by which a seal vouches for the outcomes annotation. */
 export async function recordHash(text: string): Promise<string> {
   return toHex(await sha256(utf8(text)))
 }

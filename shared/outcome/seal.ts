@@ -11,8 +11,9 @@ const DOMAIN = 'countersign.dev/seal/v1'
 const MAC_BYTES = 32
 
 /**
- * Outcomes sealed for exactly this context: `v1.<kid>.<base64url body>.<base64url HMAC-SHA-256>` (specs/signatures.md 4.7). `now` is epoch
- * milliseconds; it lives `ttlMs`, never longer than `MAX_SEAL_TTL_MS`. Throws `SEAL_TOO_LARGE`.
+ * Seals outcomes for exactly this context: `v1.<kid>.<base64url body>.<base64url HMAC-SHA-256>`.
+ * `now` is epoch milliseconds. The seal lives `ttlMs`, at most `MAX_SEAL_TTL_MS`. Throws
+ * `SEAL_TOO_LARGE`.
  */
 export function sealOutcomes(
   outcomes: Outcomes,
@@ -98,7 +99,7 @@ function checkTimes({ issuedAt, expiresAt }: SealBody, now: number): void {
   if (expiresAt <= now) throw refusal('it has expired')
 }
 
-/** Every part behind its own length: two different contexts never make the same bytes. */
+/** Every part is length-prefixed, so that different contexts never give the same bytes. */
 function macInput(kid: string, context: SealContext, body: string): Bytes {
   const { cluster, resource, namespace, operation, name } = context
   return concat(

@@ -2,8 +2,8 @@ import type { Bytes } from '../bytes.ts'
 import type { SilentHost } from '../registry/silence.ts'
 
 /**
- * A settled host call: this function, for exactly this image string resolved to this digest, under this policy and attestor,
- * succeeded. Only successes are facts; what is not a fact is found out again.
+ * A host call that succeeded, for exactly this policy, attestor, image string and digest. Failures
+ * are never facts: they are verified again.
  */
 export interface Fact {
   /** Policy key: `name`, or `namespace/name`. */
@@ -17,9 +17,15 @@ export interface Fact {
   /** `sha256:<64 hex>`. */
   digest: string
   attestor: string
-  /** SHA-256 hex of the texts that expressions gave the attestor: exactly where it has some. Other texts are another signer. */
+  /**
+   * For an attestor with expressions, SHA-256 hex of their results: other results mean another
+   * signer.
+   */
   material?: string
-  /** Name of the attestation and the blob its payload was read from: both exactly when the function is about attestations. */
+  /**
+   * The attestation's name and the blob of its payload; both set for `verifyAttestationSignatures`
+   * only.
+   */
   attestation?: string
   payload?: { digest: string; size: number }
 }
@@ -28,7 +34,7 @@ export interface Fact {
 export interface Outcomes {
   policies: readonly { policy: string; policyHash: string }[]
   facts: readonly Fact[]
-  /** SHA-256 hex of the readable record that was written with the seal: this tells ours from one that anybody wrote. */
+  /** SHA-256 hex of the outcomes annotation written with the seal, which authenticates it. */
   record?: string
   /** Hosts of registries that did not answer. */
   silent?: readonly SilentHost[]
@@ -46,7 +52,10 @@ export interface SealContext {
   name: readonly ['n' | 'g', string]
 }
 
-/** Opened outcomes, or why the seal does not count. `reason` is for the log and the audit annotation. */
+/**
+ * Opened outcomes, or why the seal proves nothing. `reason` is for the log and the audit
+ * annotation.
+ */
 export type Opened =
   | { status: 'open'; outcomes: Outcomes; issuedAt: number; expiresAt: number }
   | { status: 'absent' }
@@ -66,7 +75,7 @@ export interface OutcomeRecord {
   properties?: Record<string, string>
 }
 
-/** A key that makes MACs and never shows itself. */
+/** A MAC key whose bytes cannot be read. */
 export interface MacKey {
   /** HMAC-SHA-256 of the message, 32 bytes. */
   mac(message: Uint8Array): Bytes

@@ -4,15 +4,15 @@ import { CelError } from '../cel/values.ts'
 import { MAX_ATTESTOR_TEXT_CHARS } from '../limits.ts'
 import { AttestorValue, type EvaluateAttestorInputs } from './image-library.ts'
 
-/** An attestor with texts that expressions give, planned. */
+/** An attestor with the programs that compute its fields; `gives` names the field in messages. */
 export interface PlannedAttestor {
   name: string
   texts: readonly { gives: string; program: Program }[]
 }
 
 /**
- * The values of such attestors in one evaluation of a policy, by name. The expressions of one run when a function first asks about it, and
- * once; `activation` is what they see, asked for then (image-validating-policy.md 4.1).
+ * The CEL values of such attestors for one evaluation, by name. An attestor's expressions run once,
+ * when a function first uses it; only then is `activation` called.
  */
 export function attestorValues(
   planned: readonly PlannedAttestor[],
@@ -37,7 +37,9 @@ function materialOf(
   }
 }
 
-/** Every text is evaluated, so that all of them ask for what they need in the same pass; the first that is wrong is the error. */
+/**
+ * Runs every expression, so that all their host calls are queued in one pass. The first error wins.
+ */
 function evaluate({ name, texts }: PlannedAttestor, activation: Activation, frame: Frame) {
   const found: string[] = []
   const errors: CelError[] = []
@@ -57,7 +59,10 @@ function evaluate({ name, texts }: PlannedAttestor, activation: Activation, fram
   return { result: errors[0] ?? found, pending }
 }
 
-/** Empty is absent in these fields, and without a certificate or a chain more signatures would count than were meant. */
+/**
+ * An empty string is refused: it would read as an absent certificate or chain, and accept more
+ * signatures than intended.
+ */
 function faultOf(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'the value is not a string'
   if (value === '') return 'the value is empty'

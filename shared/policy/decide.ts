@@ -9,18 +9,18 @@ import {
 import type { OutcomeStatus } from '../outcome/types.ts'
 import { type CompiledPolicy, compareTexts, type ValidationAction } from './types.ts'
 
-/** An image that is why a policy is against a request. */
+/** An image that failed a policy. */
 export interface FailedImage {
   image: string
-  /** What was found of it; empty where the policy's message says it all. */
+  /** Its attestors' reasons; empty if the policy's message says it all. */
   reason: string
 }
 
 /** What one policy found for one request. */
 export interface PolicyResult {
-  /** Its name, as sentences about it use it. */
+  /** The name used in messages. */
   policy: string
-  /** `namespace/name` of a namespaced policy, whose name alone may be another's too; the name when absent. */
+  /** `namespace/name` of a namespaced policy; defaults to the name. */
   key?: string
   validationActions: readonly ValidationAction[]
   status: OutcomeStatus
@@ -30,9 +30,9 @@ export interface PolicyResult {
   auditAnnotations?: Readonly<Record<string, string>>
   /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
   failedOpen?: true
-  /** The object was so before the update that is decided about, which is not refused for it. */
+  /** The object already failed before this update, so the update is not denied. */
   standing?: true
-  /** What exceptions let in against the policy. */
+  /** Describes what exceptions exempted. */
   exempted?: string
   /** Where the policy failed: the images, as far as they are known. */
   images?: readonly FailedImage[]
@@ -57,14 +57,14 @@ export const AUDIT_EXCEPTIONS = 'image-policy-exceptions'
 export const AUDIT_ANNOTATIONS = 'image-policy-annotations'
 
 /**
- * What follows from the policies' results: the only place where an outcome becomes allow or deny. Deny refuses, Warn warns, Audit
- * and Warn leave an audit annotation; a policy with several actions does all of them (image-validating-policy.md 3.11). An error
- * counts like a failure: being unable to tell never admits. Policies speak in the order of their keys.
+ * The only place where policy results become allow or deny. Deny refuses, Warn warns, Audit and
+ * Warn leave an audit annotation; a policy with several actions does all of them. An error counts
+ * as a failure. Messages are ordered by policy key.
  */
 export function decide(results: readonly PolicyResult[]): Ruling {
   const ordered = [...results].sort((a, b) => compareTexts(keyOf(a), keyOf(b)))
   const denials = ordered.filter(isDenied)
-  // What a policy lets in against itself leaves an audit annotation, also where somebody is warned.
+  // Every failure that is admitted leaves an audit annotation, even if it also warns.
   const findings = ordered.filter(
     (result) =>
       isAgainst(result, 'Audit') ||
@@ -125,8 +125,8 @@ export function admitInAuditMode<D extends Decision>(
 }
 
 /**
- * True when an error in match conditions means that the policy is not applied. This is all that failurePolicy decides: a
- * failed or impossible verification is never admitted by it (image-validating-policy.md 3.7).
+ * True when an error in match conditions skips the policy. As in Kyverno, that is all
+ * `failurePolicy` decides here: it never admits a failed or inconclusive verification.
  */
 export function failsOpen(policy: Pick<CompiledPolicy, 'failurePolicy'>): boolean {
   return policy.failurePolicy === 'Ignore'
@@ -180,7 +180,10 @@ function causesOf(denial: PolicyResult): Causes {
 
 type Causes = NonNullable<AdmissionStatus['details']>['causes']
 
-/** JSON of as many policies' annotations as fit, so that what is there can always be read. */
+/**
+ * The policies' own annotations as JSON. Those that do not fit are dropped whole, so that it stays
+ * valid.
+ */
 function ownAnnotations(results: readonly PolicyResult[]): string {
   let json = ''
   const shown: Record<string, Readonly<Record<string, string>>> = {}

@@ -13,18 +13,20 @@ import { type RequestView, runsImages } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
 import { isNewImage } from './update/new-images.ts'
 
-/** Whether a policy that is about the request, unless its namespace says otherwise, is to be applied to it. */
+/** The result of a policy's namespace selector and match conditions. */
 export type ConditionsResult =
   | { status: 'matched' }
   | { status: 'unmatched'; condition: string }
-  /** Conditions could not be evaluated and failurePolicy is Ignore: the policy is not applied, and that must be told. */
+  /** The conditions failed and failurePolicy is Ignore: the policy is skipped, with a warning. */
   | { status: 'failed-open'; message: string }
   | { status: 'error'; message: string }
 
 /**
- * Asks the namespace selector where only the labels of the namespace decide: not to know them is no match and no miss, whatever
- * the failurePolicy (upstream takes the name for all labels there are). Then evaluates the match conditions in order (image-validating-policy.md 3.7): the first `false` decides, even behind an error;
- * errors without a `false` are the failurePolicy's business.
+ * Checks the namespace selector against the namespace's labels. If they cannot be read, that is an
+ * error whatever the failurePolicy (Kyverno would go on with the name label alone).
+ *
+ * Then evaluates the match conditions in order: any `false` decides, even after an error; errors
+ * without a `false` go to the failurePolicy.
  */
 export function matchConditions(prepared: PreparedPolicy, subject: RequestView): ConditionsResult {
   const selected = selectsNamespace(prepared, subject)
@@ -73,20 +75,21 @@ export type EvaluationResult =
       status: 'pass' | 'fail'
       message: string
       auditAnnotations: Readonly<Record<string, string>>
-      /** The matched images: what `required` is about. */
+      /** The matched images, which `required` needs evidence for. */
       images: readonly string[]
-      /** The one that failed the policy, where it is one. */
+      /** The image that failed the policy, if a single one did. */
       image?: string
       /** The policy failed because that image has no digest. */
       isUnpinned?: true
-      /** Matched images that are exempt, by exception. */
+      /** Exempt image → name of its exception. */
       exempted?: ReadonlyMap<string, string>
     }
 
 /**
- * Evaluates a policy once (image-validating-policy.md 3.8): extractors, matchImageReferences, exceptions for single images, verifyDigest,
- * validations, messages, audit annotations. Never throws and never waits. One pass asks the host for everything that the
- * validations may still need, so that all of it can be found out at the same time; `required` is asked later, over all policies.
+ * Evaluates a policy once, in Kyverno's order: extractors, matchImageReferences, exceptions for
+ * single images, verifyDigest, validations, messages, audit annotations. Never throws and never
+ * waits. One pass queues every host call that the validations may need, so that they run
+ * concurrently. `required` is enforced later, across policies.
  */
 export function evaluate(
   prepared: PreparedPolicy,
@@ -159,7 +162,10 @@ function missingDigest(
   return undefined
 }
 
-/** A policy verifies only its own images: of any other, no attestor counts and nothing is asked. */
+/**
+ * A host that answers 0, without any lookup, for images outside the policy's
+ * `matchImageReferences`.
+ */
 function matchedOnly(prepared: PreparedPolicy, subject: RequestView, host: Host): Host {
   return (call) => {
     const [image] = call.args
@@ -183,8 +189,8 @@ class Run {
   }
 
   /**
-   * In order, the first `false` or error decides. Behind a validation that waits for the host the others still run, so that
-   * they ask for what they need in the same pass, but none of them decides before it.
+   * The first `false` or error decides. Validations after a pending one still run, to queue their
+   * host calls in the same pass, but cannot decide before it.
    */
   validations(): EvaluationResult {
     const budget: Budget = { limit: CEL_POLICY_COST, spent: 0 }

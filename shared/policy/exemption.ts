@@ -19,16 +19,16 @@ export type Exemption =
   | { status: 'error'; message: string }
   | PartialExemption
 
-/** Only some images are exempt, or expressions are told some values: the policy is evaluated. */
+/** Exceptions that exempt single images or allow values; the policy is still evaluated. */
 export interface PartialExemption {
   status: 'partial'
   /** Names of the exceptions that apply. */
   exceptions: readonly string[]
-  /** Those among them that allow values, which only expressions know the use of. */
+  /** Those with `allowedValues`, whose effect only the expressions know. */
   withValues: readonly string[]
   /** The CEL variable `exceptions`. */
   variable: { allowedImages: readonly string[]; allowedValues: readonly string[] }
-  /** The matched images without the exempt ones, which are told apart by their exception. */
+  /** Moves the exempt images out of the matched ones, noting each one's exception. */
   judge(images: MatchedImages, host: Host): JudgedImages
 }
 
@@ -36,9 +36,9 @@ export type MatchedImages = Extract<ImagesResult, { status: 'ok' }>
 
 export type JudgedImages = { status: 'pending' } | ImagesResult
 
-/** The exceptions of one policy, ready to be asked about any number of requests. */
+/** The prepared exceptions of one policy, reusable across requests. */
 export interface Exceptions {
-  /** `now` is epoch milliseconds; `counting` names the exceptions that count, all of them when absent. */
+  /** `now` is epoch milliseconds; `enabled` names the cluster's exceptions, all when absent. */
   about(subject: RequestView, now: number, counting?: ReadonlySet<string>): Exemption
 }
 
@@ -49,8 +49,8 @@ interface Prepared extends CompiledException {
 }
 
 /**
- * The exceptions of a policy over its planned expressions. Only an exception with neither images nor allowed values skips the policy,
- * whatever others apply beside it; one that names images is about these and no other (image-validating-policy.md 1.7).
+ * Plans a policy's exceptions. Only an exception with neither `images` nor `allowedValues` skips
+ * the policy, whatever others apply; one that names images exempts just those.
  */
 export function prepareExceptions(
   policy: Pick<CompiledPolicy, 'failurePolicy' | 'exceptions'>,
@@ -96,7 +96,7 @@ function about(
   return total.length > 0 ? skipped(total) : partial(applying)
 }
 
-/** The last instant still counts, as upstream has it. */
+/** An exception is still valid at the instant `expiresAt`, as in Kyverno. */
 export function isExpired(
   { expiresAt }: Pick<CompiledException, 'expiresAt'>,
   now: number,
@@ -104,7 +104,9 @@ export function isExpired(
   return expiresAt !== undefined && now > expiresAt
 }
 
-/** The first `false` decides, even behind an error, as for the conditions of a policy; a text says what could not be evaluated. */
+/**
+ * Any `false` decides, even after an error, as for a policy's conditions. A string is the error.
+ */
 function matches({ name, conditions }: Prepared, subject: RequestView): boolean | string {
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   let error: string | undefined
@@ -144,7 +146,7 @@ function partial(applying: readonly Prepared[]): PartialExemption {
   }
 }
 
-/** Every image is asked about before any of them decides, so that all tags are looked up at the same time. */
+/** Visits every image before deciding, so that all tags are resolved concurrently. */
 function judge(images: MatchedImages, applying: readonly Prepared[], host: Host): JudgedImages {
   const exempted = new Map<string, string>()
   let isPending = false
@@ -169,13 +171,13 @@ type Answer =
   | { status: 'error'; message: string }
 
 /**
- * The exception an image is exempt by. What is pinned runs as its digest, whatever tag stands beside it. So a pattern about tags
- * says nothing about it until the registry has said that the tag means this digest: otherwise `repo:excused@sha256:…` would
- * let in every image of that repository.
+ * The exception that exempts an image. A pinned image runs by its digest whatever its tag says, so
+ * a tag pattern applies only once the registry confirms that the tag resolves to this digest.
+ * Otherwise `repo:excused@sha256:…` would admit every image of the repository.
  */
 function exceptionOf(image: string, applying: readonly Prepared[], host: Host): Answer {
   const texts = textsOf(image)
-  // What is no reference is nobody's image.
+  // An invalid reference is never exempt.
   if (texts === undefined) return { status: 'known', by: undefined }
   const find = (isExempt: (glob: Glob) => boolean) =>
     applying.find(({ globs }) => globs.some(isExempt))?.name
@@ -213,22 +215,28 @@ function digestIn(text: string): string {
 
 interface Texts {
   isPinned: boolean
-  /** A pattern that matches one of these exempts the image whatever its tag, if it has any, means now. */
+  /** A pattern that matches one of these exempts the image without a tag lookup. */
   direct: readonly string[]
-  /** The same for a pattern that itself spells the `@`: it is about digests, and about this one. */
+  /** `name@digest`: the same, for patterns that contain the `@` literally. */
   pinned: readonly string[]
-  /** With the tag beside the digest: whoever writes the image chooses the tag, so the pattern must hold all of the digest to be about it. */
+  /**
+   * `name:tag@digest`. The requester chooses the tag, so only a pattern with the full digest avoids
+   * the lookup.
+   */
   both: readonly string[]
   /** A pattern that matches one of these exempts the image if the tag means the digest. */
   tagged: readonly string[]
 }
 
-/** No pattern spells it: only a wildcard matches it, and would match anything else in its place. */
+/** A character that no pattern contains, so that only a wildcard matches it. */
 const NO_PATTERN = '\uffff'
 /** As long as a digest. */
 const ANY_DIGEST = NO_PATTERN.repeat('sha256:'.length + 64)
 
-/** Only spellings by which every container runtime runs the same image: an exception for more would be a hole. */
+/**
+ * The spellings to match. Only those that every container runtime resolves to the same image: any
+ * more would widen the exception.
+ */
 function textsOf(image: string): Texts | undefined {
   const reference = parsed(image)
   if (reference === undefined) return undefined

@@ -8,10 +8,12 @@ import { isReference, parseReference } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
 
-/** The texts that the expressions of an attestor give in this evaluation. */
+/** Runs an attestor's expressions, once per evaluation. */
 export type EvaluateAttestorInputs = (frame: Frame) => readonly string[] | CelError
 
-/** What `attestors.<name>` is. Only its name leaves the expression, and the texts that expressions give it where it has some. */
+/**
+ * The CEL value `attestors.<name>`. Host calls receive its name and the results of its expressions.
+ */
 export class AttestorValue extends Opaque {
   readonly type = 'kyverno.Attestor'
   readonly key: string
@@ -45,8 +47,8 @@ export const COUNTS: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Kyverno's image functions by overload id (image-validating-policy.md 2.5–2.7). References follow go-containerregistry: beside a
- * digest a tag does not count. What needs the outside world asks the host of the run.
+ * Kyverno's image functions by overload id. References follow go-containerregistry, which ignores a
+ * tag beside a digest. Functions that need a registry are host calls.
  */
 export const IMAGE_LIBRARY: Library = {
   parse_image_reference_string: overload('parseImageReference', [string], parse),
@@ -113,7 +115,7 @@ function verify(
     if (!(attestor instanceof AttestorValue)) {
       return new CelError(`${name}: the list holds something that is not an attestor`)
     }
-    // Also behind an error, so that what is pending is asked for in one pass.
+    // Goes on after an error, so that all pending calls are queued in one pass.
     const texts = attestor.material?.(frame)
     if (texts instanceof CelError) error ??= texts
     else who.push(texts === undefined ? attestor.key : [attestor.key, ...texts])

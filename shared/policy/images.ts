@@ -9,21 +9,23 @@ import type { PreparedPolicy } from './prepare.ts'
 import type { RequestView } from './request-view.ts'
 import type { ImagesResult } from './types.ts'
 
-/** Whether an image is one that the policy is about. */
+/** Whether an image matches a policy's `matchImageReferences`. */
 export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error'; message: string }
 
 /**
- * The matched images of a request: the containers of a Pod template and the policy's own extractors, filtered by
- * `matchImageReferences` (image-validating-policy.md 3.8, 5.1). An extractor of a policy takes the place of one of the same name.
+ * The matched images of a request: the containers of a Pod template and the policy's own
+ * extractors, filtered by `matchImageReferences`. A policy's extractor replaces a built-in one of
+ * the same name.
  */
 export function imagesOf(prepared: PreparedPolicy, subject: RequestView): ImagesResult {
   return remember(prepared, subject, 'images', () => collect(prepared, subject))
 }
 
 /**
- * Whether a policy is about an image. A glob matches the reference in any of its spellings, an expression as it is written and in
- * its plain spellings, so that nobody gets around a policy by writing `GHCR.IO` or `:443`, and an image is the same before and after
- * it is pinned. Matching more can only mean that more is verified; a text too long to be a reference is every policy's.
+ * Whether an image matches `matchImageReferences`. Globs are tried on all its spellings and
+ * expressions on its plain ones, so that writing `GHCR.IO` or `:443` evades nothing and pinning
+ * does not change the match. Matching more only verifies more, so a string too long to be a
+ * reference always matches.
  */
 export function matchesImage(
   prepared: PreparedPolicy,
@@ -39,7 +41,7 @@ export function matchesImage(
 
 const MATCHED: ImageMatch = { status: 'ok', matched: true }
 
-/** What of a request is the same for every policy is kept under these. */
+/** Memo owners for results that all policies share. */
 const SPELLINGS = {}
 const DIGESTS = {}
 
@@ -126,7 +128,7 @@ function match(
     : { status: 'error', message: `failed to match image ${image}: ${error}` }
 }
 
-/** True, false, or why it cannot be told. */
+/** A string is the error of an expression. */
 function matchesReference(
   reference: Glob | Program,
   texts: { all: readonly string[]; plain: readonly string[] },
@@ -151,7 +153,9 @@ function budgetOf(prepared: PreparedPolicy, subject: RequestView): Budget {
   return remember(prepared, subject, 'budget', () => ({ limit: CEL_POLICY_COST, spent: 0 }))
 }
 
-/** Each owner has its own keys, so that one key always holds the result of one kind of question. */
+/**
+ * Memoizes `make` for the request. Keys are scoped by `owner`, so one key always holds one type.
+ */
 export function remember<T>(owner: object, subject: RequestView, key: string, make: () => T): T {
   let known = subject.memo.get(owner)
   if (known === undefined) {

@@ -9,8 +9,8 @@ const ADDED_LABELS =
 type Expressions = readonly { expression: CheckedExpression }[]
 
 /**
- * True where a policy may let a Pod pass because a controller made it, in a way that no trial with a template shows. Such a policy relies on its
- * verdict about the workload, whoever owns that.
+ * True if a policy may pass a Pod because a controller created it, in a way that evaluating the
+ * template would not reveal. Such a policy must judge the workload itself, whoever owns it.
  */
 export function mayTrustControllers(policy: CompiledPolicy): boolean {
   const { matchConditions, exceptions, images, variables, validations, attestors } = policy
@@ -32,7 +32,7 @@ export function mayTrustControllers(policy: CompiledPolicy): boolean {
   return readsMaker(judging) || texts.some((text) => ADDED_LABELS.test(text))
 }
 
-/** The exceptions that go by who makes or owns an object. */
+/** The exceptions whose conditions read an object's creator or owner. */
 export function exceptionsByMaker({ exceptions }: CompiledPolicy): CompiledException[] {
   return exceptions.filter(({ matchConditions }) => readsMaker(matchConditions))
 }

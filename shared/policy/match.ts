@@ -4,12 +4,12 @@ import { isNamespace, matchesNamespace, matchesObject } from './selector.ts'
 import type { MatchConstraints, ResourceRule } from './types.ts'
 
 /**
- * True when a policy is about this request (image-validating-policy.md 3.4): both selectors match, no exclude rule does, and
- * one resource rule does. Rules see `request.resource` and `subResource`: under `matchPolicy: Equivalent` the API
- * server has already converted the object to what a rule asked for, and `requestResource` is what it converted from.
+ * True when both selectors match, no exclude rule does, and one resource rule does. Rules see
+ * `request.resource` and `subResource`: under `matchPolicy: Equivalent` the API server has already
+ * converted the object to the version a rule asked for.
  *
- * A namespace selector that the review alone does not decide counts as matching here: `matchConditions` asks it again, with the labels
- * of the namespace, which are looked up for policies that everything else matches.
+ * A namespace selector that needs the namespace's labels passes here; `matchConditions` checks it
+ * again once they are read, which happens only if everything else matches.
  */
 export function matchesConstraints(
   constraints: MatchConstraints,
@@ -23,7 +23,7 @@ export function matchesConstraints(
   )
 }
 
-/** Scope, operation, group, version, resource and name must all match (kubernetes-admission.md 2.4). */
+/** Scope, operation, group, version, resource and name must all match, as in the API server. */
 function matchesRule(rule: ResourceRule, request: AdmissionRequest): boolean {
   const { group, version } = request.resource
   return (
@@ -62,7 +62,10 @@ function matchesResource(entry: string, request: AdmissionRequest): boolean {
   )
 }
 
-/** While the API server has not made up the name yet, a listed name matches as the beginning of `generateName`. */
+/**
+ * Before the API server has generated the name, a listed name matches as a prefix of
+ * `generateName`.
+ */
 function matchesName(names: readonly string[] | undefined, request: AdmissionRequest): boolean {
   if (names === undefined || names.length === 0) return true
   const name = request.name ?? ''

@@ -5,11 +5,11 @@ import type { CompiledPolicy } from './types.ts'
 
 /** Something a policy needs that the operator has to provide. */
 export interface OutsideNeed {
-  /** The connection to the API server of each of its clusters, or hosts that policies may ask. */
+  /** A connection to each cluster's API server, or hosts in `http.allow`. */
   of: 'cluster' | 'http'
   /** Where in the policy: `spec.validations[0].expression`. */
   path: string
-  /** What it is there: `namespaceObject`. */
+  /** The feature used there, such as `namespaceObject`. */
   what: string
 }
 
@@ -38,7 +38,10 @@ function needsOf(path: string, { needs }: CheckedExpression): OutsideNeed[] {
   return found
 }
 
-/** Every expression of a policy with its place: checked expressions are told by what they are, wherever they stand. */
+/**
+ * Every expression of a policy with its path. They are found by shape, so a new field needs no
+ * entry here.
+ */
 function expressionsIn(policy: CompiledPolicy): { path: string; expression: CheckedExpression }[] {
   const { exceptions, ...spec } = policy
   const ofExceptions = exceptions.flatMap(({ name, matchConditions }) =>

@@ -1,7 +1,8 @@
 /**
- * Image globs as Kyverno understands them: the gobwas syntax compiled without separators, so `*` and `**` both match any text,
- * `/` included. `?` is one character, `[abc]`, `[a-z]` and `[!…]` are one character of a set, `{a,b}` is one of several
- * patterns, `\` takes the next character literally. Anchored at both ends, case-sensitive (image-validating-policy.md 3.8).
+ * Image globs as Kyverno understands them: the gobwas syntax compiled without separators, so `*`
+ * and `**` both match any text, `/` included. `?` is one character, `[abc]`, `[a-z]` and `[!…]` are
+ * one character of a set, `{a,b}` is one of several patterns, `\` takes the next character
+ * literally. Anchored at both ends, case-sensitive.
  */
 export interface Glob {
   readonly pattern: string
@@ -10,8 +11,9 @@ export interface Glob {
 }
 
 /**
- * The glob of a pattern that has no wildcards but stars, or undefined for any other. Nearly every pattern is of that kind, and the platform
- * finds its literal pieces many times faster than the steps of `glob.ts` do. What it is given was checked when the policy was loaded.
+ * The fast path for patterns whose only wildcards are stars, as nearly all are; undefined for any
+ * other. `indexOf` is many times faster than the automaton of `glob.ts`. The pattern was validated
+ * when the policy was loaded.
  */
 export function plainGlob(pattern: string): Glob | undefined {
   if (/[?[{\\]/.test(pattern)) return undefined

@@ -21,7 +21,7 @@ import type { CompiledPolicy, PolicyAttestor, UnresolvedAttestor } from './types
 export interface PreparedPolicy {
   readonly policy: CompiledPolicy
   readonly matchConditions: readonly { name: string; program: Program }[]
-  /** An image is the policy's when one of these says so, or when there are none. */
+  /** `matchImageReferences`: an image matches if any does, or if there are none. */
   readonly references: readonly (Glob | Program)[]
   readonly extractors: readonly { name: string; program: Program }[]
   readonly variables: readonly { name: string; program: Program }[]
@@ -31,25 +31,28 @@ export interface PreparedPolicy {
     messageProgram: Program | undefined
   }[]
   readonly auditAnnotations: readonly { key: string; program: Program }[]
-  /** The CEL variable `attestors` of one evaluation, whose activation is asked for only when an expression of one is evaluated. */
+  /**
+   * Makes the CEL variable `attestors`. `activation` is called only if an attestor's expression
+   * runs.
+   */
   readonly attestors: (activation: () => Activation) => Readonly<Record<string, AttestorValue>>
   /** The CEL variable `attestations`: each name stands for itself. */
   readonly attestations: Readonly<Record<string, string>>
-  /** Who reads `namespaceObject`: already the conditions, something later, or nobody. */
+  /** The first stage that reads `namespaceObject`; absent if none does. */
   readonly readsNamespace?: 'match' | 'evaluation'
   /** Absent where no exception refers to the policy. */
   readonly exceptions?: Exceptions
 }
 
-/** Among the needs of an expression: it reads the variable `namespaceObject`, which has to be looked up before. */
+/** The entry in an expression's `needs` that says it reads `namespaceObject`. */
 export const NAMESPACE_NEED = 'namespaceObject'
 
 /** The parts of the CEL runtime that only some policies use, each loaded when the first such policy comes along. */
 export interface Runtime {
   regex?: RegexEngine
-  /** Implementations beyond `plainLibrary`, and all of that. */
+  /** A library that includes `plainLibrary` and more. */
   library?: Library
-  /** What calls of that cost, where more is called than `plainLibrary` has. */
+  /** The costs of that library's functions. */
   costs?: Costs
   prepareExceptions?: typeof prepareExceptions
   attestorValues?: typeof attestorValues
@@ -57,7 +60,7 @@ export interface Runtime {
   compileGlob?: typeof compileGlob
 }
 
-/** The runtime a policy needs beside what is always there. */
+/** Loads the optional parts of the runtime that a policy needs. */
 export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
   const runtime = await runtimeFor(everyExpression(policy))
   if (policy.attestors.some(isUnresolved)) {
@@ -76,7 +79,7 @@ export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
   return runtime
 }
 
-/** The runtime some expressions need beside what is always there. */
+/** Loads the optional parts of the runtime that these expressions need. */
 export async function runtimeFor(expressions: readonly CheckedExpression[]): Promise<Runtime> {
   const needsRegex = expressions.some(({ needs }) => needs.includes('regex'))
   const library = await libraryFor(expressions)
@@ -86,12 +89,15 @@ export async function runtimeFor(expressions: readonly CheckedExpression[]): Pro
   }
 }
 
-/** With only `plainLibrary` nothing is called that these are about. */
+/** Not needed for `plainLibrary`, which has none of the functions they price. */
 async function loadCosts(): Promise<Costs> {
   return (await import('../cel/run/cost/kubernetes.ts')).kubernetesCosts
 }
 
-/** The smallest library that has every function of the expressions, or undefined when what is always there has them. */
+/**
+ * The smallest library with every function that the expressions call; undefined if `ALWAYS` is
+ * enough.
+ */
 async function libraryFor(expressions: readonly CheckedExpression[]): Promise<Library | undefined> {
   const isEnough = (library: Library) => expressions.every(({ ast }) => isWithin(library, ast))
   if (isEnough(ALWAYS)) return undefined
@@ -107,7 +113,10 @@ async function libraryFor(expressions: readonly CheckedExpression[]): Promise<Li
   return { ...kyverno, ...kyvernoHostFunctions }
 }
 
-/** True when the library has every function that a tree may call. A call whose overload is open lists all that it may be. */
+/**
+ * True when the library has every overload that the tree may call, including all candidates of a
+ * dynamic dispatch.
+ */
 function isWithin(library: Library, node: Node): boolean {
   const isFunction = node.k === 'call' && !isBuiltIn(node.fn)
   const overloads = isFunction ? (node.overloads ?? ['']) : []
@@ -193,7 +202,7 @@ function globOf(pattern: string, { compileGlob }: Runtime): Glob {
   return glob
 }
 
-/** A policy whose exceptions cannot be asked about must not run: it would deny, or admit, for the wrong reason. */
+/** Throws rather than run a policy without its exceptions, which would give wrong verdicts. */
 function exceptionsOf(
   policy: CompiledPolicy,
   program: (expression: CheckedExpression) => Program,

@@ -8,7 +8,10 @@ import { type Extraction, extractImages } from '../image/extract.ts'
 import type { JsonObject, JsonValue } from '../json.ts'
 import { isNamespace, namespaceOf } from './selector.ts'
 
-/** A request as policies look at it. Lives as long as the request; what is found out about it once is kept here. */
+/**
+ * A request as policies see it, with everything that is derived from it once. Lives as long as the
+ * request.
+ */
 export interface RequestView {
   readonly request: AdmissionRequest
   /** The variables every expression may use: `object`, `oldObject`, `request`, `namespaceObject` and the libraries of Kyverno. */
@@ -17,7 +20,7 @@ export interface RequestView {
   readonly extraction: { status: 'ok'; found: Extraction } | { status: 'error'; message: string }
   /** Present on an UPDATE of an object whose images can be read: where it is absent, every image is new. */
   readonly update?: Update
-  /** Where what is known of its namespace is kept: one place for all subjects of a request. */
+  /** The namespace lookup, shared by all views of one request. */
   readonly namespace: { state: NamespaceState }
   /** Results by policy, so that evaluating again does not match every image again. */
   readonly memo: WeakMap<object, Map<string, unknown>>
@@ -30,16 +33,16 @@ export interface Update {
   unchanged: RequestView
 }
 
-/** The namespace of a request, where a policy asked for it: null when there is none, or why it is not known. */
+/** The lookup of the request's namespace; `object` is null if there is no such namespace. */
 export type NamespaceState =
   | { status: 'unasked' }
   | { status: 'known'; object: JsonObject | null }
   | { status: 'unknown'; message: string }
 
 /**
- * The subject of a request. An object that is not there is null, as for the API server's own match conditions; Kyverno makes it an
- * empty object, which turns every `object != null` around and every DELETE into an error (image-validating-policy.md 2.4).
- * What is known of the namespace is shared with `before`, the same request with another object.
+ * The view of a request. An absent object is null, as in the API server's match conditions; Kyverno
+ * makes it an empty object, which inverts every `object != null` and turns every DELETE into an
+ * error. `before`, a view of the same request with another object, lends its namespace lookup.
  */
 export function viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
   const object = presentObject(request)
@@ -76,14 +79,17 @@ function updateOf(subject: RequestView): Update | undefined {
 const NO_CHANGE: ImageChange = { added: new Set(), places: [], unpinned: [] }
 
 /**
- * False on DELETE: the images are those of an object that goes away, so nothing asks for their digests or for evidence, or no object from
- * before the policy could ever be deleted. The validations still decide.
+ * False on DELETE, where neither digests nor evidence are demanded: otherwise an object older than
+ * the policy could never be deleted. The validations still decide.
  */
 export function runsImages({ request }: RequestView): boolean {
   return request.operation !== 'DELETE'
 }
 
-/** Outside namespaces there is none, and a Namespace is in none, although its request names itself. */
+/**
+ * Cluster-scoped objects have no namespace. Nor does a Namespace, although its request names
+ * itself.
+ */
 function initialState(request: AdmissionRequest): NamespaceState {
   const isOutside = isNamespace(request) || namespaceOf(request) === undefined
   return isOutside ? { status: 'known', object: null } : { status: 'unasked' }
@@ -102,7 +108,7 @@ function presentObject({ operation, object }: AdmissionRequest): JsonValue {
   return isEmpty ? null : object
 }
 
-/** The CEL variable `request`: like the JSON of the review, what is empty there is not set here. */
+/** The CEL variable `request`. Empty members are left unset, as in the review's JSON. */
 function requestValue(request: AdmissionRequest, object: JsonValue): Record<string, unknown> {
   const { userInfo, operation, kind, resource, oldObject } = request
   const value: Record<string, unknown> = {

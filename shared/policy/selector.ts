@@ -6,7 +6,7 @@ import type { LabelSelector } from './types.ts'
 /** Labels as a selector sees them. */
 export type Labels = Readonly<Record<string, string>>
 
-/** The label every namespace has by itself, and the only one that a review tells: its own name. */
+/** The label that every namespace has, and the only one known from a review alone. */
 export const NAMESPACE_NAME_LABEL = 'kubernetes.io/metadata.name'
 
 /** True when every term of the selector holds; a selector without terms matches everything. */
@@ -38,8 +38,8 @@ function holds(term: Term, value: string | undefined): boolean {
 }
 
 /**
- * True when the labels of the new or of the old object match (kubernetes-admission.md 2.3). An object without metadata,
- * such as the options of a CONNECT, never matches a selector that says something.
+ * True when the labels of the new or the old object match, as in the API server. An object without
+ * metadata, such as the options of a CONNECT, matches only an empty selector.
  */
 export function matchesObject(
   selector: LabelSelector | undefined,
@@ -53,8 +53,9 @@ export function matchesObject(
 }
 
 /**
- * Whether the namespace of the request matches. Objects outside namespaces always match; a Namespace is matched by its own labels. Of any
- * other namespace a review tells the name only: undefined when that does not decide and its `labels` are not given.
+ * Whether the request's namespace matches. Cluster-scoped objects always do, and a Namespace is
+ * matched by its own labels. Otherwise a review gives only the namespace's name: undefined when
+ * that does not decide and `labels` are not passed.
  */
 export function matchesNamespace(
   selector: LabelSelector | undefined,
@@ -76,7 +77,7 @@ function ownLabels({ object, oldObject }: AdmissionRequest): Labels | undefined 
   return labelsOf(object) ?? labelsOf(oldObject)
 }
 
-/** True when a namespace selector asks for more than the name, which no review tells. */
+/** True when a namespace selector needs labels other than the name, which have to be looked up. */
 export function asksLabels({ matchLabels = {}, matchExpressions = [] }: LabelSelector): boolean {
   const keys = [...Object.keys(matchLabels), ...matchExpressions.map(({ key }) => key)]
   return keys.some((key) => key !== NAMESPACE_NAME_LABEL)
@@ -109,7 +110,7 @@ function isEmpty(selector: LabelSelector): boolean {
   )
 }
 
-/** The labels of an object that is there. */
+/** The labels of an object; none without metadata. */
 export function labelsIn(object: JsonObject): Labels {
   return labelsOf(object) ?? {}
 }

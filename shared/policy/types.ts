@@ -28,7 +28,7 @@ export interface MatchConstraints {
   /** Decides what the API server sends; nothing here depends on it. */
   matchPolicy?: 'Exact' | 'Equivalent'
   objectSelector?: LabelSelector
-  /** Of labels other than the name, which no review tells, the namespace is looked up. */
+  /** A selector on labels other than the name makes the engine look the namespace up. */
   namespaceSelector?: LabelSelector
 }
 
@@ -40,16 +40,16 @@ export type ValidationAction = 'Deny' | 'Audit' | 'Warn'
 export type PolicyKind = 'ImageValidatingPolicy' | 'NamespacedImageValidatingPolicy'
 
 /**
- * An image policy ready to run: plain JSON, made by `load.ts` at build time. What a policy about Pods means for their controllers
- * is a policy of its own with the same key.
+ * An image policy as plain JSON, made by `compile/load.ts` at build time. Each autogen variant for
+ * Pod controllers is a CompiledPolicy of its own with the same key.
  */
 export interface CompiledPolicy {
   kind: PolicyKind
-  /** The policy is about files, not about requests; no deployment has one. */
+  /** `evaluation.mode: JSON`: the policy judges files, not requests, and is never deployed. */
   mode?: 'JSON'
   apiVersion: string
   name: string
-  /** Of a NamespacedImageValidatingPolicy, and of no other. */
+  /** Set for a NamespacedImageValidatingPolicy only. */
   namespace?: string
   /** The group of Pod controllers that this variant of the policy is about; absent in the policy as it was written. */
   autogen?: AutogenConfig
@@ -75,12 +75,15 @@ export interface CompiledPolicy {
   auditAnnotations: readonly { key: string; valueExpression: CheckedExpression }[]
   /** Logins for all registry calls of this policy, in place of the registries' own. */
   credentials?: CredentialNames
-  /** More signatures can only help it (`counts.ts`): one that could not be checked may be left out of a count. */
+  /**
+   * The policy is monotone in its signature counts (see `analysis/`), so an inconclusive signature
+   * may safely be counted as bad.
+   */
   moreNeverHurts: boolean
   mutateDigest: boolean
   verifyDigest: boolean
   required: boolean
-  /** By name. */
+  /** Sorted by name. */
   exceptions: readonly CompiledException[]
   /** `webhookConfiguration.timeoutSeconds`, 1 to 30. */
   timeoutSeconds?: number
@@ -112,10 +115,10 @@ export interface CompiledException {
   expiresAt?: number
 }
 
-/** An attestor of a policy: as it was written out, or with texts that only a request gives. */
+/** An attestor of a policy: literal, or with fields that expressions compute. */
 export type PolicyAttestor = Attestor | UnresolvedAttestor
 
-/** An attestor with keys, certificates or names that expressions give: what it comes to is found out in each request. */
+/** An attestor whose keys, certificates or names are computed by expressions in each request. */
 export interface UnresolvedAttestor {
   kind: 'unresolved'
   name: string
@@ -126,26 +129,29 @@ export interface UnresolvedAttestor {
   hash: string
 }
 
-/** Where one text of an attestor comes from. */
+/** The expression for one field of an attestor. */
 export interface AttestorExpression {
-  /** What it gives, as upstream calls it in messages: `key`, `cert chain`. */
+  /** The field's name in Kyverno's messages: `key`, `cert chain`. */
   gives: string
-  /** Where in the draft the text belongs. */
+  /** The field's path in the draft. */
   at: readonly (string | number)[]
   expression: CheckedExpression
 }
 
-/** What is known of an attestor before any request: its kind, and all that is written out. */
+/** The part of an attestor that is known before any request: its kind and literal fields. */
 export function draftOf(attestor: PolicyAttestor): AttestorDraft {
   return attestor.kind === 'unresolved' ? attestor.draft : attestor
 }
 
-/** What a policy is called among all of a deployment: `name`, or `namespace/name` of a namespaced one. Its variants are called the same. */
+/**
+ * A policy's identifier in a deployment: `name`, or `namespace/name`. Its autogen variants share
+ * it.
+ */
 export function policyKey({ name, namespace }: Pick<CompiledPolicy, 'name' | 'namespace'>): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }
 
-/** The keys of the policies, each once: variants have those of what they were generated from. */
+/** The distinct keys of the policies. */
 export function policyKeys(policies: readonly CompiledPolicy[]): string[] {
   return [...new Set(policies.map(policyKey))]
 }
@@ -156,7 +162,7 @@ export function compareTexts(a: string, b: string): number {
   return a < b ? -1 : 1
 }
 
-/** Everything a folder of policy documents gave: the policies, what is wrong, and what an operator should know. */
+/** The result of loading policy documents. */
 export interface LoadedPolicies {
   policies: readonly CompiledPolicy[]
   faults: readonly PolicyFault[]
@@ -165,7 +171,7 @@ export interface LoadedPolicies {
 
 /** One thing wrong with (or notable about) a document. */
 export interface PolicyFault {
-  /** `POLICY_NOTE`: nothing is wrong, but somebody should know. Only warnings have it. */
+  /** `POLICY_NOTE` is advice, and occurs in warnings only. */
   code:
     | 'POLICY_NOTE'
     | 'POLICY_INVALID'
@@ -184,7 +190,7 @@ export interface PolicyFault {
 
 /** What the operator's config says about exceptions. */
 export interface ExceptionOptions {
-  /** The namespaces that may hold exceptions; `*` is all of them, as no list is. */
+  /** The namespaces that may hold exceptions; all of them for `*` or when absent. */
   namespaces?: readonly string[]
   /** An exception reaches namespaced policies of every namespace, as in Kyverno. */
   crossNamespace?: boolean
@@ -198,7 +204,7 @@ export type ImagesResult =
       map: Readonly<Record<string, readonly string[]>>
       /** Every matched image once. */
       all: readonly string[]
-      /** Matched images that are exempt and so in neither, each with its exception; only where an exception is about images. */
+      /** Exempt image → name of its exception. These are in neither `map` nor `all`. */
       exempted?: ReadonlyMap<string, string>
     }
   | { status: 'error'; message: string }

@@ -4,7 +4,10 @@ import { pinnedDigest } from '../image/pin.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MAX_EVENT_PROPERTIES, MAX_RECORDED, MAX_RECORDED_CHARS } from '../limits.ts'
 
-/** Results as reports spell them. `warn`: admitted without having been looked at, since failurePolicy is Ignore. */
+/**
+ * Statuses as policy reports spell them. `warn`: admitted unevaluated, because failurePolicy is
+ * Ignore.
+ */
 export type EventStatus = 'pass' | 'fail' | 'error' | 'skip' | 'warn'
 export const EVENT_STATUSES: readonly EventStatus[] = ['fail', 'error', 'warn', 'skip', 'pass']
 
@@ -32,8 +35,8 @@ export interface EventResource {
 }
 
 /**
- * What one policy said about one request, for logs and sinks of others. Holds no token, credential or object, and no user: who asked is
- * in the log of decisions, as a hash, under the same `uid`.
+ * One policy's result for one request, for logs and external sinks. It holds no token, credential,
+ * object or user; the decision's log line with the same `uid` has a hash of the user.
  */
 export interface PolicyEvent {
   event: 'policy'
@@ -67,7 +70,7 @@ export interface PolicyEvent {
   images: EventImage[]
   imagesOmitted?: number | undefined
   exceptions?: string[] | undefined
-  /** Checks of images by how they were known. */
+  /** Verifications by the source of their result. */
   checks: { sealed: number; cached: number; live: number }
   /** `open`, `absent`, `unused`, or why the seal did not count. */
   seal?: string | undefined
@@ -95,7 +98,10 @@ export interface Reviewed {
   mode?: 'enforce' | 'audit' | undefined
 }
 
-/** The events of a review: one for every applied policy whose status is wanted, or one without a policy for a denial that none made. */
+/**
+ * One event for every applied policy with a wanted status, or a single event without a policy for a
+ * denial that no policy caused.
+ */
 export function policyEvents(
   reviewed: Reviewed,
   wants: (status: EventStatus) => boolean = () => true,
@@ -148,7 +154,7 @@ function withoutPolicy(reviewed: Reviewed, message: string): PolicyEvent {
   }
 }
 
-/** Member by member, and each of them there: a spread would take longer than all the rest. */
+/** Written out member by member: a spread would cost more than all the rest. */
 function eventOf(common: Common, applied: AppliedPolicy): PolicyEvent {
   const { phase, mode } = common
   const { policy, autogen, status, message, images, exceptions } = applied
@@ -243,7 +249,7 @@ function resourceOf(request: AdmissionRequest): EventResource {
   }
 }
 
-/** Reads texts of `metadata` that are short enough to be what they should be. */
+/** Returns a reader of `metadata` strings that ignores implausibly long ones. */
 function metadataOf(object: JsonObject | null): (key: string) => string | undefined {
   const metadata = object === null ? undefined : getOwn(object, 'metadata')
   return (key) => {
@@ -260,7 +266,7 @@ function boundedProperties(
   return Object.fromEntries(entries.map(([key, value]) => [cut(key), cut(value)]))
 }
 
-/** At most so much of a text, without half a character at its end. */
+/** Truncates without splitting a surrogate pair. */
 function cut(text: string): string {
   if (text.length <= MAX_RECORDED_CHARS) return text
   return `${text.slice(0, MAX_RECORDED_CHARS - 1).replace(/[\uD800-\uDBFF]$/, '')}…`

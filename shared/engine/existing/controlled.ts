@@ -13,8 +13,9 @@ import type { Isolate } from '../isolate.ts'
 import type { EngineCall } from '../types.ts'
 
 /**
- * The policies without those that judge the Pods of a kept object themselves. An owner that somebody made up therefore lets nothing run; and a
- * controller whose objects were refused would try again for ever.
+ * For a controller-owned workload, drops the policies that will judge its Pods anyway. Denying the
+ * workload would make its controller retry for ever, and a forged owner reference gains nothing
+ * because the Pods are still judged.
  */
 export async function withoutJudgedPods(
   policies: readonly PreparedPolicy[],
@@ -33,7 +34,7 @@ export async function withoutJudgedPods(
   return policies.filter(({ policy }) => !judged.every((keys) => keys.has(policyKey(policy))))
 }
 
-/** Keys of the policies that judge the creation of this Pod, and make no allowance for who makes it. */
+/** Keys of the policies that judge the creation of this Pod whoever creates it. */
 async function judgingPod(
   pod: AdmissionRequest | undefined,
   before: RequestView,
@@ -60,7 +61,7 @@ async function judgingPod(
 
 const SERVICE_ACCOUNTS = 'system:serviceaccounts'
 
-/** The accounts of the controllers that make Pods, by the kind that asks for them. */
+/** Workload kind → service account of the controller that creates its Pods. */
 const MAKERS: Readonly<Record<string, string>> = {
   CronJob: 'job-controller',
   DaemonSet: 'daemon-set-controller',
@@ -72,8 +73,8 @@ const MAKERS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Who may make the Pods of an object: its controller under an account of its own, or all controllers of a cluster under one name. Conditions
- * of policies may tell them apart.
+ * The users that may create a workload's Pods: its controller's service account, or the controller
+ * manager itself. Match conditions may treat them differently.
  */
 function makersOf({ kind }: AdmissionRequest): UserInfo[] {
   const account = Object.hasOwn(MAKERS, kind.kind) ? MAKERS[kind.kind] : 'controller'
@@ -86,7 +87,7 @@ function makersOf({ kind }: AdmissionRequest): UserInfo[] {
   ]
 }
 
-/** What owns the Pods of kinds that make none themselves. */
+/** For kinds that create no Pods directly, the kind that owns their Pods. */
 const OWNERS = new Map([
   ['Deployment', 'ReplicaSet'],
   ['CronJob', 'Job'],
@@ -95,7 +96,7 @@ const OWNERS = new Map([
 const POD = { group: '', version: 'v1', kind: 'Pod' }
 const PODS = { group: '', version: 'v1', resource: 'pods' }
 
-/** The creation of the Pod that the template of an object describes; undefined where it has none. */
+/** The CREATE request for a Pod from the object's template; undefined without a template. */
 function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest | undefined {
   const { uid, object, namespace, kind } = request
   const template = podTemplateOf(request)

@@ -9,7 +9,9 @@ import type { Inquiry } from '../facts/inquiry.ts'
 import type { CallLedger } from '../facts/ledger.ts'
 import { requireEvidence } from '../required.ts'
 
-/** What the old object is asked about with. The ledger is that of the request, so that both are judged by the same facts. */
+/**
+ * The ledger is the request's own, so that the old and the new object are judged by the same facts.
+ */
 export interface StandingOptions {
   ledger: CallLedger
   inquiry: Inquiry
@@ -18,9 +20,9 @@ export interface StandingOptions {
 }
 
 /**
- * The findings, with those marked as standing that were true of the object before an UPDATE without a new image: whoever scales it, labels it
- * or takes a finalizer off did not bring them about. An old object that cannot be judged for want of an answer excuses only an
- * update on which no answer could have had any bearing.
+ * Marks the failures that the object already had before an UPDATE without a new image: scaling it,
+ * labelling it or removing a finalizer did not cause them. If an outage prevents judging the old
+ * object, the update is excused only when no answer could have changed the verdict.
  */
 export async function markStanding(
   findings: readonly Finding[],
@@ -51,17 +53,18 @@ function stands(
   subject: RequestView,
   { inquiry: { isInDoubt }, ledger }: StandingOptions,
 ): boolean {
-  // A failure that names an image is one for want of evidence: that is a breach only where somebody looked and could tell.
+  // A failure that names an image means missing evidence. That is a known breach only if
+  // verification was attempted and conclusive.
   const isSure =
     old.image === undefined || (ledger.evidence(old.image) === 'attempted' && !isInDoubt)
   if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInDoubt) return true
-  // Without its namespace it is not even known whether the policy was about the old object.
+  // Without the namespace it is unknown whether the policy even matched the old object.
   return subject.namespace.state.status !== 'unknown' && !changesVerdict(found.prepared, subject)
 }
 
-/** What the policies find of the object as it was; nothing where they were not about it. */
+/** The findings for the old object; none for policies that did not match it. */
 async function judgeBefore(
   policies: readonly PreparedPolicy[],
   unchanged: RequestView,
@@ -82,8 +85,9 @@ async function judgeBefore(
 }
 
 /**
- * Whether a policy was about an object is asked as on its creation: conditions often let pass what an update leaves alone. Those that cannot
- * do without an old object are asked about an update that changes nothing.
+ * The request with which match conditions are evaluated for the old object: its creation, because
+ * conditions often skip what an update leaves alone. Conditions that need `oldObject` get a no-op
+ * update instead.
  */
 function askedOf(
   prepared: PreparedPolicy,

@@ -7,9 +7,11 @@ import { imagesToPin } from '../pinning.ts'
 import type { EngineCall } from '../types.ts'
 
 /**
- * Patches that give images back the digest that the old object has and an update leaves out, as a manifest that names a tag does each time it is
- * applied: nothing new is to run, and to take up what the tag means by now is a change that somebody makes. That is so for the images of every
- * policy that pins in such objects. Conditions and exceptions are not asked: an object that they newly leave out must not restart for that.
+ * Patches that restore the old object's digests where an update names only the tag, as re-applying
+ * a manifest does. Following a moved tag has to be a deliberate change.
+ *
+ * This covers the images of every policy that pins in such objects. Match conditions and exceptions
+ * are ignored: a workload must not restart just because they now exclude it.
  */
 export async function keepDigests(
   subject: RequestView,
@@ -39,7 +41,10 @@ export async function isAtRest(
   return !(await bringsImages(await ofAllWebhooks(subject.request, call, isolate), subject))
 }
 
-/** All webhooks have to agree on whether an update brings in an image, or one puts back the annotations that another has just replaced. */
+/**
+ * The matching policies of every webhook. All webhooks must agree on whether an update adds an
+ * image, or one would restore the annotations that another has just replaced.
+ */
 async function ofAllWebhooks(
   request: AdmissionRequest,
   call: EngineCall,

@@ -20,12 +20,13 @@ import type { Asked, Settled } from './settled.ts'
 import type { InquiryOptions, Live, Question } from './types.ts'
 
 /**
- * Finds out what the ledger's programs asked for: one registry session for the request, every question at once (the session
- * itself keeps to six calls at a time). Never throws: a question that could not be answered is settled as inconclusive.
+ * Answers the ledger's questions from registries, key services and the cluster. All questions run
+ * concurrently over one registry session, which limits its own connections. A question that cannot
+ * be answered is settled as inconclusive.
  */
 export class Answers {
   readonly #options: InquiryOptions
-  /** What the seal says, which is opened after the namespace was looked up. */
+  /** Unresponsive hosts named by the seal. A function, because the seal is opened later. */
   readonly #silent: () => readonly SilentHost[]
   #session: RegistrySession | undefined
   #verifier: Verifier | undefined
@@ -46,7 +47,7 @@ export class Answers {
     return [...(this.#session?.context.silence?.hosts ?? this.#silent())]
   }
 
-  /** Outside calls of this request so far, for its record. */
+  /** Outside calls made so far, for the log line. */
   get calls(): Readonly<Record<string, number>> {
     return {
       registry: this.#session?.calls ?? 0,
@@ -56,7 +57,7 @@ export class Answers {
     }
   }
 
-  /** True for a verdict of an earlier request that this one was given. */
+  /** True for a verdict that came from the cache. */
   isRemembered(settled: unknown): boolean {
     return this.#remembered.has(settled)
   }
@@ -67,7 +68,7 @@ export class Answers {
     return session.resolve(parseReference(image))
   }
 
-  /** True once anything could not be told. */
+  /** True once any question could not be answered. */
   get isInDoubt(): boolean {
     return this.#isInDoubt
   }
@@ -99,13 +100,13 @@ export class Answers {
   }
 
   #noted<T>(answer: T | AdmissionError): T | AdmissionError {
-    // That an image is gone is an answer.
+    // "Not found" is a conclusive answer.
     if (answer instanceof AdmissionError && answer.code !== 'REGISTRY_NOT_FOUND')
       this.#isInDoubt = true
     return answer
   }
 
-  /** What policies of one scope ask alike is found out once. */
+  /** Identical verifications within one scope run once, whichever policy asks. */
   async #verify(asked: Asked): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
     const { policy, image } = asked
     let attestor: Attestor
@@ -122,7 +123,7 @@ export class Answers {
       this.#found.set(id, found)
       return await found
     } catch (thrown) {
-      // Also an image that is not there for us: a cluster with another login may well pull it.
+      // Includes an image that is hidden from us: the cluster may pull it with another login.
       const error = toAdmissionError(thrown, `verifying ${image}`)
       return { status: 'inconclusive', error, candidates: [] }
     }
@@ -154,7 +155,10 @@ export class Answers {
       : verifier.verifyAttestation(resolved, attestation, attestor, context)
   }
 
-  /** What is in a blob that the seal names: from an earlier verdict that is about the same blob, else from the registry, by its digest. */
+  /**
+   * The payload of a blob that the seal names: from a cached verdict on the same blob, or else from
+   * the registry by digest.
+   */
   async #payload(question: Question & { kind: 'payload' }): Promise<JsonValue | AdmissionError> {
     const { policy, image, blob } = question
     try {
@@ -254,8 +258,9 @@ export class Answers {
   }
 
   /**
-   * Whose verdicts a policy may share: those of its cluster that were found out with the same logins. Registries hide from one login what
-   * they show to another, so that neither a yes nor a "no signature found" is good for both.
+   * The scope in which verdicts are shared: one cluster and one set of logins. A registry may hide
+   * from one login what it shows to another, so neither "verified" nor "no signature found" carries
+   * over.
    */
   #scopeOf({ credentials }: CompiledPolicy): string {
     const { cluster } = this.#options

@@ -5,37 +5,40 @@ import type { CompiledPolicy, PolicyAttestor } from '../../policy/types.ts'
 import { type Inconclusive, unread } from './inconclusive.ts'
 import type { Asked, Settled } from './settled.ts'
 
-/** Whom a call is about: an attestor by its name, and what it is in this request where expressions say so. */
+/** The attestor of a call, with its inputs if expressions compute them. */
 export type Who = Pick<Asked, 'attestor' | 'material'>
-/** What a call is about. */
+/** The policy, image and attestation of a call. */
 export type About = Omit<Asked, keyof Who>
-/** What is known of one question: it may still have to be asked, or be one too many. */
+/** The state of one question; `too many` is past `MAX_HOST_CALLS`. */
 export type Found = Settled | 'pending' | 'too many'
 
-/** An error that the expression gets. */
+/** A host answer that becomes a CEL error. */
 export function failure(message: string): HostAnswer {
   return { kind: 'error', message }
 }
 
-/** Answer to whatever is beyond the bound. */
+/** The answer to every call past the limit. */
 export const TOO_MANY = failure(`more than ${MAX_HOST_CALLS} checks of images for one request`)
 
-/** Why the strict hand-over has no answer about an image. */
+/** The message for an image that the seal does not cover under `onMissing: deny`. */
 export function uncovered(image: string): string {
   return `image ${image} is not covered by the sealed outcomes of the mutate phase`
 }
 
-/** True for a signature or an attestation that counts. */
+/** True for a signature or attestation that was verified, live or by the seal. */
 export function isGood(found: Found): boolean {
   return typeof found === 'object' && (found.status === 'verified' || found.status === 'sealed')
 }
 
-/** True where only the seal may be asked, and does not say. */
+/** True where only the seal may answer and it has no such fact. */
 export function isUncovered(found: Found): boolean {
   return typeof found === 'object' && found.status === 'uncovered'
 }
 
-/** The error of a policy whose attestor is none, if there is one: it cannot say anything, which is no signature too few. */
+/**
+ * The error for the first attestor whose computed key or certificate is invalid. That is a fault of
+ * the policy, not a missing signature.
+ */
 export function unusableOf(who: readonly Who[], found: readonly Found[]): HostAnswer | undefined {
   for (const [index, settled] of found.entries()) {
     if (typeof settled !== 'object' || settled.status !== 'unusable') continue
@@ -44,7 +47,7 @@ export function unusableOf(who: readonly Who[], found: readonly Found[]): HostAn
   return undefined
 }
 
-/** What could not be told. */
+/** The inconclusive verifications of a call. */
 export function unknownOf(
   { image, attestation }: About,
   who: readonly Who[],
@@ -57,13 +60,13 @@ export function unknownOf(
   })
 }
 
-/** An attestor as a call names it: by its name, with its texts where it has expressions. */
+/** An attestor as a host call passes it: its name, and the results of its expressions if any. */
 export interface AttestorArgument {
   attestor: string
   texts?: readonly string[]
 }
 
-/** The attestors of a list that an expression gave, or undefined when something in it is none. */
+/** The attestors in a call's list, or undefined if an element is not an attestor of the policy. */
 export function attestorsOf(
   policy: CompiledPolicy,
   list: JsonValue | undefined,
@@ -73,7 +76,7 @@ export function attestorsOf(
   return named.length === list.length ? named : undefined
 }
 
-/** An attestor of the policy: `name`, or `[name, text, …]` exactly for one with expressions. */
+/** Reads `name`, or `[name, text, …]` if and only if the attestor has expressions. */
 export function attestorOf(
   { attestors }: CompiledPolicy,
   each: JsonValue,
@@ -88,13 +91,13 @@ export function attestorOf(
   return strings.length === wanted ? { known, named: { ...named, texts: strings } } : undefined
 }
 
-/** One text for one question. */
+/** The map key of a question. */
 export function keyOf({ policy, image, attestor, attestation, material }: Asked): string {
   const whose = material === undefined ? attestor : [attestor, material.hash]
   return JSON.stringify([policy.hash, image, whose, attestation ?? null])
 }
 
-/** One text for an image and an attestation of a pass. */
+/** The key of `Pass.asked`. */
 export function passKey(image: string, attestation: string): string {
   return JSON.stringify([image, attestation])
 }

@@ -6,8 +6,9 @@ import { maxValuesOf } from '../../registry/json-object.ts'
 import type { Descriptor, Manifest, RegistrySession, ResolvedImage } from '../../registry/types.ts'
 
 /**
- * The value of `getImageData` and `image.GetMetadata` (specs/image-validating-policy.md 2.7): the resolved reference, the image
- * index if there is one, and manifest and config of the image itself. Throws AdmissionError when a part cannot be read.
+ * The value of Kyverno's `getImageData` and `image.GetMetadata`: the resolved reference, the image
+ * index if there is one, and the image's manifest and config. Throws AdmissionError when a part
+ * cannot be read.
  */
 export async function imageData(
   image: ResolvedImage,
@@ -45,11 +46,11 @@ async function required(
   )
 }
 
-/** In an index: its only image, else the one for linux/amd64, as Kyverno chooses (specs 4.9). */
+/** The manifest to use from an index: its only image, or else linux/amd64, as in Kyverno. */
 function platformDigest(manifest: Manifest): string | undefined {
   const entries = getOwn(manifest.json, 'manifests')
   if (!Array.isArray(entries)) return undefined
-  // Attestations of build tools stand in an index as images for an unknown platform.
+  // Build tools list their attestations in the index as images of platform `unknown`.
   const images = entries.filter((entry) => platformOf(entry, 'os') !== 'unknown')
   const chosen =
     images.length === 1
@@ -59,7 +60,7 @@ function platformDigest(manifest: Manifest): string | undefined {
             platformOf(entry, 'os') === 'linux' && platformOf(entry, 'architecture') === 'amd64',
         )
   const digest = isJsonObject(chosen) ? getOwn(chosen, 'digest') : undefined
-  // Anything else would be asked for as a tag, which the digest of the index says nothing about.
+  // Anything else would be fetched as a tag, whose content the index's digest does not fix.
   if (typeof digest === 'string' && isDigest(digest)) return digest
   const { digest: index } = manifest.descriptor
   throw invalid(`image index ${index} has no manifest for linux/amd64`)

@@ -8,10 +8,10 @@ export interface Inconclusive {
   error: AdmissionError
 }
 
-/** Checks that one message describes. The cause is mostly the same for all of them. */
+/** How many verifications one message lists; they usually share one cause. */
 const MAX_DESCRIBED = 3
 
-/** What could not be told of one attestor. */
+/** An Inconclusive without any other member of its argument. */
 export function unread(
   { image, attestor, attestation }: Omit<Inconclusive, 'error'>,
   error: AdmissionError,

@@ -7,7 +7,10 @@ import type { Answers } from './answers.ts'
 import type { CallLedger } from './ledger.ts'
 import type { InquiryOptions, Question } from './types.ts'
 
-/** What one request finds out. What finds it out is loaded with the first question: a covering seal leaves none. */
+/**
+ * One request's access to the outside world: a lazy front for `Answers`, which is loaded with the
+ * first question. A request that its seal covers never loads it.
+ */
 export class Inquiry {
   readonly #options: InquiryOptions
   #answers: Answers | undefined
@@ -17,7 +20,7 @@ export class Inquiry {
     this.#options = options
   }
 
-  /** Outside calls of this request so far, for its record. */
+  /** Outside calls made so far, for the log line. */
   get calls(): Readonly<Record<string, number>> {
     return this.#answers?.calls ?? { registry: 0, kms: 0, cacheHits: 0 }
   }
@@ -27,17 +30,20 @@ export class Inquiry {
     return this.#answers?.silent ?? this.#silent
   }
 
-  /** What another phase or webhook of the same request has just found out: nobody waits for these hosts again. */
+  /**
+   * Takes over the unresponsive hosts from a fresh seal, so that this phase does not wait for them
+   * again.
+   */
   noteSilence(seal: { silent?: readonly SilentHost[]; issuedAt: number } | undefined): void {
     if (seal?.silent && this.#options.now() < seal.issuedAt + SILENCE_MS) this.#silent = seal.silent
   }
 
-  /** True once anything that this request asked could not be told. */
+  /** True once any question could not be answered. */
   get isInDoubt(): boolean {
     return this.#answers?.isInDoubt ?? false
   }
 
-  /** True for a verdict of an earlier request that this one was given. */
+  /** True for a verdict that came from the cache. */
   isRemembered(settled: unknown): boolean {
     return this.#answers?.isRemembered(settled) ?? false
   }
@@ -47,7 +53,7 @@ export class Inquiry {
     return (await this.#load()).resolve(image, policy)
   }
 
-  /** Tells the ledger the answers to all of the questions. What could not be found out is one, too. */
+  /** Answers the questions and enters the answers, failures included, in the ledger. */
   async settle(questions: readonly Question[], ledger: CallLedger): Promise<void> {
     await (await this.#load()).settle(questions, ledger)
   }

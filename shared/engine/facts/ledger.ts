@@ -30,16 +30,21 @@ import {
 } from './settled.ts'
 import type { Bound, Pass, Question } from './types.ts'
 
-/** How a ledger answers what is not known yet. */
 export interface LedgerOptions {
-  /** True for an image about which only the seal may answer (`onMissing: deny`). A blob that it names may still be fetched: by its digest it proves itself. */
+  /**
+   * True for an image that only the seal may vouch for (`onMissing: deny`). Blobs that the seal
+   * names may still be fetched, since their digest authenticates them.
+   */
   isSealed: (image: string) => boolean
 }
 
-/** Everything the host calls of one request have asked and learned. Lives as long as the request. */
+/**
+ * The host calls of one request: which are pending, and the answers so far. Answers CEL
+ * synchronously; `Inquiry` does the waiting.
+ */
 export class CallLedger {
   readonly #settled = new SettledCalls()
-  /** By the texts in JSON. */
+  /** By the JSON of their texts. */
   readonly #materials = new Map<string, AttestorInputs>()
   readonly #pending = new Map<string, Question>()
   readonly #attempted = new Set<string>()
@@ -62,12 +67,12 @@ export class CallLedger {
     return questions
   }
 
-  /** The calls that few policies make; loaded where a question of theirs was asked. */
+  /** Handles the calls that few policies make; undefined until `loadRare` has loaded it. */
   get rare(): RareCalls | undefined {
     return this.#rare
   }
 
-  /** True when a call was made that had to wait for the code that answers it. Then that is there now. */
+  /** Loads `RareCalls` if a call is waiting for it, and returns whether it did. */
   async loadRare(): Promise<boolean> {
     if (!this.#wantsRare || this.#rare !== undefined) return false
     const { RareCalls } = await import('./rare-calls.ts')
@@ -101,9 +106,11 @@ export class CallLedger {
   }
 
   /**
-   * Answers one host call of a policy from what is known, or notes what must be found out and answers `pending`. What could not
-   * be found out is an error, except that a policy with `moreNeverHurts` gets the count without it, or with it under `high`, where
-   * another attestor's is good; the pass collects what such an answer rests on.
+   * Answers a host call from what is known, or queues a question and answers `pending`.
+   *
+   * An inconclusive verification is an error, with one exception: for a policy with
+   * `moreNeverHurts` where another attestor verified, it is counted as bad (`low`) or as good
+   * (`high`) and noted in the pass.
    */
   answer(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
     if (call.name !== 'verifyImageSignatures') {
@@ -141,7 +148,7 @@ export class CallLedger {
     return { kind: 'value', value: pass.bound === 'low' ? count : count + unknown.length }
   }
 
-  /** What texts are known by takes a moment to find out. */
+  /** Hashing an attestor's inputs is asynchronous, so it is a question like any other. */
   #identify({ attestor, texts }: AttestorArgument): Who | 'pending' | 'too many' {
     if (texts === undefined) return { attestor }
     const json = JSON.stringify(texts)
@@ -182,7 +189,10 @@ export class CallLedger {
     return { status: 'sealed', ...(fact.payload === undefined ? {} : { blob: fact.payload }) }
   }
 
-  /** Beyond the bound nothing is asked any more: the same call gets the same answer in every round. */
+  /**
+   * Queues a question. Past the limit nothing is queued, so a call gets the same answer in every
+   * round.
+   */
   #ask(key: string, question: Question): 'pending' | 'too many' {
     if (this.#pending.has(key)) return 'pending'
     if (this.#count >= MAX_HOST_CALLS) return 'too many'
@@ -191,7 +201,10 @@ export class CallLedger {
     return 'pending'
   }
 
-  /** Evidence counts real successes only, whichever bound is tried; it never goes back (specs 3.9). */
+  /**
+   * Notes evidence for `required`: real successes only, whatever the pass's bound, and never
+   * withdrawn.
+   */
   #record(image: string, found: readonly Found[]): void {
     if (found.length === 0) return
     this.#attempted.add(image)
@@ -199,7 +212,6 @@ export class CallLedger {
   }
 }
 
-/** A new pass. */
 export function newPass(bound: Bound): Pass {
   return { bound, seen: [], asked: new Map() }
 }

@@ -5,8 +5,8 @@ import { matchesNamespace } from '../../policy/selector.ts'
 import type { Inquiry } from './inquiry.ts'
 
 /**
- * Looks the namespace of a request up if one of the policies needs it: to match at all, or, once it is known which of them apply, for
- * anything later. Never throws: that it could not be looked up is kept in its place, and whoever reads it says so.
+ * Reads the request's namespace from the cluster if a policy needs it at this stage. Never throws:
+ * a failed lookup is stored in its place and reported by whatever reads it.
  */
 export async function learnNamespace(
   policies: readonly PreparedPolicy[],

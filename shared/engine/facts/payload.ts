@@ -4,8 +4,8 @@ import { decodeJson, type JsonValue } from '../../json.ts'
 import { maxValuesOf } from '../../registry/json-object.ts'
 
 /**
- * The value of `extractPayload`: the JSON that was attested, its numbers as Go reads them into an `any`. What is no such JSON is the error
- * that the expression gets, in upstream's words (image-validating-policy.md 2.5).
+ * The value of `extractPayload`: the attested JSON with every number a double, as Go decodes it.
+ * Invalid JSON gives the error with Kyverno's message.
  */
 export function readPayload(bytes: Uint8Array, attestation: string): JsonValue | AdmissionError {
   try {

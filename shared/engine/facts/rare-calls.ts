@@ -25,10 +25,10 @@ import type { Pass, Question } from './types.ts'
 
 type ContextQuestion = Question & { kind: 'context' }
 
-/** An image whose tag is asked about, and for which policy. */
+/** An image whose tag has to be resolved, and the policy whose logins are used. */
 export type TaggedImage = Pick<Question & { kind: 'tag' }, 'policy' | 'image'>
 
-/** What a ledger does for its rare calls. */
+/** The part of `CallLedger` that `RareCalls` uses. */
 export interface LedgerCore {
   facts: FactSet
   isSealed: (image: string) => boolean
@@ -38,8 +38,9 @@ export interface LedgerCore {
 }
 
 /**
- * The calls of a ledger that few policies make: attestations and what is in them, the data of images, exceptions by tag, and what surrounds
- * the request. A ledger loads it with the first of them.
+ * The host calls that few policies make: attestations and their payloads, image data, exceptions by
+ * tag, and context such as cluster resources and HTTP. Kept out of the ledger so that a cold start
+ * does not load them.
  */
 export class RareCalls {
   readonly #core: LedgerCore
@@ -67,7 +68,10 @@ export class RareCalls {
     this.#tags.set(tagKey(policy, image), result)
   }
 
-  /** Where it is known from that the tag of an image means its digest; undefined where it is not known, or not so. */
+  /**
+   * The source of the fact that an image's tag resolves to its digest; undefined if that is unknown
+   * or false.
+   */
   tag({ policy, image }: TaggedImage): 'sealed' | 'live' | undefined {
     const about = { policyHash: policy.hash, function: TAG_CALL, image, attestor: '' }
     if (this.#core.facts.find(about) !== undefined) return 'sealed'
@@ -114,8 +118,9 @@ export class RareCalls {
   }
 
   /**
-   * What the first attestor attests, in the order this pass asked, that is good. Where one of them is not known, or anything before was
-   * counted without being known, this might be another payload or none; then there is none, whichever bound is tried.
+   * The payload of the first attestor that verified, in the order in which this pass asked. If any
+   * of them, or any earlier count, was inconclusive, the true payload might be another one, so the
+   * answer is an error under either bound.
    */
   #payload(
     policy: CompiledPolicy,
@@ -169,7 +174,10 @@ export class RareCalls {
     return this.#ask(key, { kind: 'data', policy, image })
   }
 
-  /** Once for one policy's namespace, so that time, chance and the cluster are the same for all that is evaluated. Never sealed. */
+  /**
+   * Answered once per request and policy namespace, so that all evaluations see the same time,
+   * random values and cluster state. Never sealed.
+   */
   #context(question: ContextQuestion): HostAnswer {
     const { policy, call } = question
     const key = contextKey(policy, call)
@@ -179,7 +187,10 @@ export class RareCalls {
     return this.#ask(key, question)
   }
 
-  /** Whether an image is still exempt by its tag (`policy/exemption.ts`). Not to know it is an error, which is neither. */
+  /**
+   * Whether the tag still resolves to the image's digest, for `policy/exemption.ts`. A failed
+   * lookup is an error, never a yes or a no.
+   */
   #tag(question: Question & { kind: 'tag' }): HostAnswer {
     const { policy, image } = question
     const key = tagKey(policy, image)
@@ -199,7 +210,7 @@ export class RareCalls {
   }
 }
 
-/** Host calls whose first argument is an image. All others are about what surrounds the request. */
+/** Host calls whose first argument is an image. All others are context calls. */
 const ABOUT_IMAGES: ReadonlySet<string> = new Set([
   'verifyAttestationSignatures',
   'extractPayload',
@@ -207,7 +218,7 @@ const ABOUT_IMAGES: ReadonlySet<string> = new Set([
   TAG_CALL,
 ])
 
-/** Upstream's words; of a referrer it would give one that nobody verified instead. */
+/** Kyverno's message. For a referrer Kyverno would return an unverified payload instead. */
 function unverified(attestation: Attestation): HostAnswer {
   return failure(
     'intoto' in attestation
@@ -223,7 +234,7 @@ function attestationOf(
   return attestations.find((attestation) => attestation.name === name)
 }
 
-/** What one policy reads with its login is not for a policy with another. */
+/** Includes the logins: data read with one policy's login is not shown to another policy. */
 function dataKey({ credentials }: CompiledPolicy, image: string): string {
   return JSON.stringify(['data', credentials ?? null, image])
 }

@@ -5,14 +5,14 @@ import { resolveAttestor } from '../../signature/resolve.ts'
 import type { Attestor } from '../../signature/types.ts'
 import type { AttestorInputs } from './settled.ts'
 
-/** What texts are known by: SHA-256 hex of their list in JSON, so that no two lists run together. */
+/** SHA-256 hex of the list as JSON, which keeps `['ab']` and `['a', 'b']` apart. */
 export async function hashOfTexts(texts: readonly string[]): Promise<string> {
   return toHex(await sha256(utf8(JSON.stringify(texts))))
 }
 
 /**
- * The attestor that these texts make of it, or the one that they made before; never what is known under its name alone. Throws
- * AdmissionError for what is no key, certificate or name.
+ * Builds an attestor from the results of its expressions. Cached by their hash, never by name
+ * alone. Throws AdmissionError for an invalid key, certificate or name.
  */
 export async function resolved(
   { hash }: CompiledPolicy,

@@ -3,43 +3,46 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 import type { AttestationVerification, AttestedBlob, Verification } from '../../signature/types.ts'
 
 /**
- * What is known of one (image, attestor) pair in this request, or of one (image, attestation, attestor). `uncovered`: the seal does not
- * say, and only the seal may be asked.
+ * The answer for one image and attestor, and attestation if any. `uncovered`: only the seal may
+ * answer, and it has no such fact.
  */
 export type Settled =
   | Verification
   | AttestationVerification
   | { status: 'sealed'; blob?: AttestedBlob }
   | { status: 'uncovered' }
-  /** What expressions gave the attestor is no key, no certificate: nobody can be asked with it. */
+  /** The attestor's expressions gave an invalid key or certificate. */
   | { status: 'unusable'; error: AdmissionError }
 
-/** Texts that expressions gave an attestor in this request, and what they are known by. */
+/** The strings that an attestor's expressions gave in this request, such as a PEM key. */
 export interface AttestorInputs {
   texts: readonly string[]
-  /** SHA-256 hex of the list in JSON, in which no two lists are the same. */
+  /** SHA-256 hex of `texts` as JSON. */
   hash: string
 }
 
-/** What an attestor is asked about: the signature of an image, or an attestation of the policy, by its name. */
+/**
+ * A verification to make: an image's signature, or one of the policy's attestations, by one
+ * attestor.
+ */
 export interface Asked {
   policy: CompiledPolicy
   image: string
   attestor: string
-  /** Exactly for an attestor with expressions. */
+  /** Present if and only if the attestor has expressions. */
   material?: AttestorInputs
   attestation?: string
 }
 
-/** What was learned of one question. */
+/** A verification with its answer. */
 export interface Learned {
   asked: Asked
   settled: Settled
 }
 
 /**
- * What is settled, by the hash of the policy, image, and whom it is about: policies that differ in name only ask the same questions. A review
- * asks it once for every policy, image and attestor.
+ * Answers by policy hash, image and attestor; policies that differ only in name share them. Nested
+ * maps, because this is looked up for every policy, image and attestor of a review.
  */
 export class SettledCalls {
   readonly #all = new Map<string, Map<string, Map<string, Learned>>>()
@@ -57,7 +60,10 @@ export class SettledCalls {
     known.set(keyOf(asked), { asked, settled })
   }
 
-  /** All about one image for a policy: signatures, then attestations, by attestor, whatever the order they came in. */
+  /**
+   * The answers for one image, in the policy's order: signatures, then attestations, each by
+   * attestor.
+   */
   about(policy: CompiledPolicy, image: string): readonly Learned[] {
     const known = this.#all.get(policy.hash)?.get(image)
     if (known === undefined) return []
@@ -70,7 +76,7 @@ export class SettledCalls {
 }
 
 function keyOf({ attestor, attestation, material }: Asked): string {
-  // No name of an attestor is the JSON of a list.
+  // The bare name is a safe key unless it could be taken for the JSON below.
   if (attestation === undefined && material === undefined && !attestor.startsWith('[')) {
     return attestor
   }

@@ -5,8 +5,8 @@ import type { ResolvedImage } from '../../registry/types.ts'
 import type { TaggedImage } from './rare-calls.ts'
 
 /**
- * Whether the tag of a pinned image (`latest` where it has none) means its digest now, by the registry and with the logins of the policy.
- * A tag that is not there is not told apart from one that is hidden: an error, as everything that keeps the answer away.
+ * Whether the tag of a pinned image (`latest` if it has none) currently resolves to its digest,
+ * using the policy's logins. A missing tag cannot be told from a hidden one, so both are errors.
  */
 export async function isTagOf(
   { image, policy }: TaggedImage,

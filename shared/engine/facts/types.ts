@@ -14,20 +14,23 @@ export interface Live {
   verifier: Verifier
 }
 
-/** What an inquiry of one request needs. */
 export interface InquiryOptions {
   cluster: string
   signal: AbortSignal
   timeMs: number | undefined
   live: () => Promise<Live>
-  /** Attestors of earlier requests that expressions made. */
+  /** Attestors built from expressions, cached across requests. */
   resolved: Cache<Attestor>
   context: () => Promise<ContextPorts>
   /** Epoch milliseconds. */
   now: () => number
 }
 
-/** One thing to find out: what an attestor signed or attested, what is in a sealed blob, the data of an image, whether its tag is its digest, what surrounds the request, or what texts are known by. */
+/**
+ * Something a host call waits for: a signature or attestation to verify, the payload of a sealed
+ * blob, image data, a tag's digest, context (cluster, HTTP, time), or the hash of an attestor's
+ * inputs.
+ */
 export type Question =
   | ({ kind: 'signature' } & Asked)
   | ({ kind: 'attestation'; attestation: string } & Asked)
@@ -43,7 +46,7 @@ export type Bound = 'low' | 'high'
 /** One evaluation of a policy from its beginning. */
 export interface Pass {
   bound: Bound
-  /** Collects what could not be told and was left out of, or counted in, an answer. */
+  /** The inconclusive verifications that this pass counted according to its bound. */
   seen: Inconclusive[]
   /** Attestors asked so far, by image and attestation, in their order: only what they attest may be extracted. */
   asked: Map<string, Map<string, Who>>

@@ -15,22 +15,25 @@ import { policyKey } from '../../policy/types.ts'
 import type { Finding } from '../evaluation.ts'
 import type { EngineCall } from '../types.ts'
 
-/** How the seal of a request was used, for its record: `open`, `absent`, `unused`, or why it did not count. */
+/** What became of the request's seal, for the log line. */
 export type SealUse = 'open' | 'absent' | 'unused' | `refused: ${string}` | `unavailable: ${string}`
 
 /** What the mutate phase handed over. */
 export interface HandOver {
   facts: FactSet
   use: SealUse
-  /** The annotation it came in, and when (epoch milliseconds) it was made and ends; only when it opened. */
+  /** The annotation's text and validity in epoch milliseconds; present only if it opened. */
   seal?: { text: string; issuedAt: number; expiresAt: number } & Pick<Outcomes, 'record' | 'silent'>
-  /** What policies were found to say, by `recordKey`; empty until `withTold` has read it. Words for people, never a verdict. */
+  /**
+   * The outcomes annotation by `recordKey`; empty until `withRecords` reads it. Used for messages
+   * only, never for a verdict.
+   */
   told: ReadonlyMap<string, OutcomeRecord>
 }
 
 const NOTHING_TOLD: HandOver['told'] = new Map()
 
-/** A hand-over that proves nothing, and why. A new one each time: nothing of one request is ever in another's. */
+/** A hand-over that proves nothing. Always a new object, so that requests share no facts. */
 export function emptyHandOver(use: SealUse): HandOver {
   return { facts: new FactSet(), use, told: NOTHING_TOLD }
 }
@@ -63,8 +66,8 @@ export async function openHandOver(
 }
 
 /**
- * The hand-over as the mutate phase may use it: a seal near its end would leave the validate phase without one, so then
- * everything is found out again.
+ * The hand-over as mutate may reuse it. A seal past half its lifetime is dropped and everything is
+ * verified again, or it might expire before validate sees it.
  */
 export function lastingHandOver(handOver: HandOver, now: number, lifetimeMs: number): HandOver {
   const left = (handOver.seal?.expiresAt ?? now) - now
@@ -72,16 +75,17 @@ export function lastingHandOver(handOver: HandOver, now: number, lifetimeMs: num
 }
 
 /**
- * True when the mutate phase can have handed something over: not on what it never patches, and what it writes on a subresource is not stored.
- * Under the strict contract anything else would deny all such requests, whatever is in them; they are verified live.
+ * True when mutate can have left a seal: not on objects it never patches, nor on subresources,
+ * whose annotations are not stored. Those are verified live even under `onMissing: deny`, which
+ * would otherwise deny them all.
  */
 export function isHandedOver(request: AdmissionRequest): boolean {
   return isPatchable(request) && (request.subResource ?? '') === ''
 }
 
 /**
- * Why the strict two-phase contract (`onMissing: deny`) refuses a request outright, with Kyverno's words (image-validating-policy.md,
- * appendix A); undefined when the annotations are there.
+ * Kyverno's message for a request without the outcomes annotation, which `onMissing: deny` refuses
+ * outright; undefined when it is there.
  */
 export function strictRefusal({ object }: AdmissionRequest): string | undefined {
   if (!hasAnnotations(object)) return 'annotations not present on object, image verification failed'
@@ -91,7 +95,7 @@ export function strictRefusal({ object }: AdmissionRequest): string | undefined 
   return undefined
 }
 
-/** Under the strict contract: a failure for every policy that the seal does not say was evaluated. */
+/** Under `onMissing: deny`: a failure for every policy that the seal does not list as evaluated. */
 export function unevaluated(policies: readonly PreparedPolicy[], { facts }: HandOver): Finding[] {
   return policies
     .filter(({ policy }) => !facts.covers(policyKey(policy), policy.hash))

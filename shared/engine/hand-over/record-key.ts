@@ -1,6 +1,9 @@
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 
-/** A policy's key in the readable record: its name, as in Kyverno, and `namespace/name` where a policy of the whole cluster has that name too. */
+/**
+ * A policy's key in the outcomes annotation: its name, as in Kyverno, or `namespace/name` if a
+ * cluster-wide policy has the same name.
+ */
 export function recordKey(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string {
   const isTaken =
     policy.namespace !== undefined &&

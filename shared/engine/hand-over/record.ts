@@ -3,7 +3,10 @@ import { annotationOf, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../outcom
 import { readOutcomes, recordHash } from '../../outcome/record.ts'
 import type { HandOver } from './open.ts'
 
-/** The hand-over with the readable record, where its seal vouches for that. Validate reads it only when it has something to explain. */
+/**
+ * Adds the outcomes annotation to the hand-over if the seal holds its hash. Validate needs it only
+ * to explain a failure.
+ */
 export async function withTold(
   handOver: HandOver,
   { object }: AdmissionRequest,
@@ -14,7 +17,10 @@ export async function withTold(
   return isOurs ? { ...handOver, told: readOutcomes(text) } : handOver
 }
 
-/** The same for earlier webhooks of this request alone. A seal that the old object has too still proves its facts, but its words were about that object. */
+/**
+ * Like `withRecords`, but only if an earlier webhook of this request wrote the seal. A seal carried
+ * over from the old object still proves its facts, but its messages were about that object.
+ */
 export async function withEarlierWebhooks(
   handOver: HandOver,
   request: AdmissionRequest,

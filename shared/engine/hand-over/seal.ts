@@ -21,12 +21,11 @@ import type { EngineCall } from '../types.ts'
 import type { HandOver } from './open.ts'
 import { recordKey } from './record-key.ts'
 
-/** What a seal is made from, and with. */
 export interface SealingOptions {
   ledger: CallLedger
   /** Hosts of registries that did not answer this request. */
   silent: readonly SilentHost[]
-  /** What came in, and may be kept as it is. */
+  /** The incoming seal, which is reused if it proves the same. */
   handOver: HandOver
   policies: readonly CompiledPolicy[]
   keyRing?: KeyRing
@@ -34,16 +33,18 @@ export interface SealingOptions {
   now: () => number
 }
 
-/** What the mutate phase writes, and why there is no seal where there should be one. */
+/** The annotations that mutate writes, and the fault if sealing failed. */
 export interface Sealed {
   annotations: OutcomeAnnotations
   fault?: AdmissionError
 }
 
 /**
- * The two annotations for what the policies found. A seal that came in and proves the same is kept to the letter, so that a reinvoked
- * mutate changes nothing; a new one that rests on facts of the old never outlives it. What that seal says of policies that this call is
- * not about stays, and so does what the readable record does: they are another webhook's, which came before.
+ * The outcomes annotation and the seal for the findings.
+ *
+ * An incoming seal that proves the same is reused byte for byte, so that reinvocation changes
+ * nothing. A new seal that borrows facts from the old one never outlives it. Facts and records of
+ * policies outside this call are carried over: an earlier webhook wrote them.
  */
 export async function sealFindings(
   findings: readonly Finding[],
@@ -53,7 +54,7 @@ export async function sealFindings(
 ): Promise<Sealed> {
   const { keyRing, handOver, ledger } = options
   const others = ofOthers(handOver, findings)
-  // On a failed-open policy nothing was found out.
+  // A policy that failed open was not evaluated, so there is nothing to record.
   const told = findings.filter((finding) => !finding.failedOpen)
   const records = new Map(handOver.told)
   for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
@@ -62,7 +63,8 @@ export async function sealFindings(
     records.set(recordKey(finding.prepared.policy, options.policies), record(finding))
   const outcomes = formatOutcomes(records)
   const evaluated = told.filter((finding) => !finding.exempt)
-  // A webhook that names its policies may have others behind it, and those keep only a record that a seal vouches for.
+  // A webhook that names its policies may be followed by others, which keep its records only if a
+  // seal vouches for them.
   const isAlone =
     call.policies.length === 0 &&
     evaluated.length === 0 &&
@@ -96,7 +98,10 @@ export async function sealFindings(
   }
 }
 
-/** The text of the seal, or undefined when what it would rest on has ended. Throws as `sealOutcomes` and the key ring do. */
+/**
+ * The text of the seal, or undefined if the facts it would borrow have expired. Throws as
+ * `sealOutcomes` and the key ring do.
+ */
 async function sealed(
   { facts, isBorrowed }: Proven,
   beside: Pick<Outcomes, 'record' | 'silent'>,
@@ -118,7 +123,7 @@ async function sealed(
 
 const NO_OUTCOMES: Outcomes = { policies: [], facts: [] }
 
-/** What the seal that came in says of policies that this call found nothing of. Empty unless it opened. */
+/** The part of the incoming seal about policies that have no finding in this call. */
 function ofOthers({ seal, facts }: HandOver, findings: readonly Finding[]): Outcomes {
   if (seal === undefined) return NO_OUTCOMES
   const own = new Set(findings.map(({ prepared }) => policyKey(prepared.policy)))
@@ -135,13 +140,13 @@ function isEmpty({ policies, facts }: Outcomes): boolean {
 
 interface Proven {
   facts: FactSet
-  /** Any of it was itself read from a seal. */
+  /** Some of the facts come from the incoming seal. */
   isBorrowed: boolean
 }
 
 /**
- * Facts and policies for the seal, beside those of others. An error is not an evaluation to the end, and an image that is not pinned has no
- * lasting facts.
+ * The facts and policies to seal, added to those of other webhooks. A policy that ended in an error
+ * is not listed as evaluated, and an unpinned image gets no facts because its tag may move.
  */
 function provenBy(findings: readonly Finding[], ledger: CallLedger, others: Outcomes): Proven {
   const facts = FactSet.of(others)
@@ -176,7 +181,7 @@ function factAbout(policy: CompiledPolicy, image: string, digest: string) {
   return { policy: policyKey(policy), policyHash: policy.hash, image, digest }
 }
 
-/** Undefined for what was not proved, and for an attestation whose payload is not surely the one that counts. */
+/** Undefined if it was not verified, or if it is uncertain which payload the attestation has. */
 function factOf(
   { policy, image, attestor, attestation, material }: Asked,
   digest: string,
@@ -205,7 +210,7 @@ function isSame(a: FactSet, b: FactSet): boolean {
   )
 }
 
-/** The readable record of one policy, in Kyverno's fields: its name is that of the rule (image-validating-policy.md 3.6). */
+/** One policy's entry in the outcomes annotation, with Kyverno's fields; `name` is the rule's. */
 function record(finding: Finding): OutcomeRecord {
   const { prepared, status, message, auditAnnotations } = finding
   const isBad = status === 'fail' || status === 'error'

@@ -12,7 +12,7 @@ import type { PinningFailure } from '../pinning.ts'
 import type { EngineCall } from '../types.ts'
 import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
 
-/** The findings of the mutate phase: where a policy has no digest to go by, the reason is why there is none. */
+/** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
 export function withPinningFailures(
   findings: readonly Finding[],
   failures: readonly PinningFailure[],
@@ -24,7 +24,10 @@ export function withPinningFailures(
   })
 }
 
-/** An outage in the words of whoever met it first: a second round then changes nothing, and the API server shows one warning for all calls. */
+/**
+ * Words an outage as the first call that met it did, so that reinvocation changes nothing and the
+ * API server merges the warnings into one.
+ */
 export function inFirstWords(
   { seal, told }: HandOver,
   findings: readonly Finding[],
@@ -50,8 +53,8 @@ export interface Circumstances {
 }
 
 /**
- * The findings of the validate phase with the cause in place of its effect: "has no digest" and "not evaluated" send people to their manifests when a
- * registry or the key service is down. Only words change: what was against the request stays so.
+ * Rewords validate's findings to name the cause: "has no digest" and "not evaluated" send people to
+ * their manifests when a registry or the key service is down. A failure never becomes a pass.
  */
 export async function explain(
   findings: readonly Finding[],
@@ -87,7 +90,10 @@ function isForWantOfMutate({ status, isUnpinned, isMissing, learned = [] }: Find
   )
 }
 
-/** Why there was no key to open a seal with, or to make one. Anybody can write a record that has no seal, so nothing of it is repeated. */
+/**
+ * Why there was no key to open or make a seal. An unsealed outcomes annotation is user-writable, so
+ * none of its text is repeated.
+ */
 async function whyUnsealed({
   request,
   handOver: { use },

@@ -1,16 +1,18 @@
 import type { AdmissionError } from '../../errors.ts'
 import { apiHost, parseReference } from '../../image/reference.ts'
 
-/** What the record says of each policy where validate takes nothing without a seal, and there was no key to make one. */
+/**
+ * Every policy's recorded message when `onMissing: deny` needs a seal and there is no key for it.
+ */
 export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase could not seal'
 
 /**
- * Who does not answer, for the beginning of a message about an image; empty for any other fault. Events of controllers and narrow terminals show
- * the beginning only, and it has to say who can mend it.
+ * The message prefix that names the service which is down; empty for any other fault. It comes
+ * first because controller events and narrow terminals cut messages short.
  */
 export function outage({ code, message }: AdmissionError, image: string): string {
   if (code === 'KMS_UNAVAILABLE') return 'the key service is unavailable: '
-  // Whatever asked a registry has parsed the reference.
+  // Cannot throw: the reference was parsed before the registry was called.
   const registry = () => apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
   if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} throttles: `
@@ -18,7 +20,7 @@ export function outage({ code, message }: AdmissionError, image: string): string
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }
 
-/** Why these images could not be pinned: who does not answer, then upstream's text. */
+/** Why these images could not be pinned: the outage prefix, then Kyverno's message. */
 export function unpinnedText(
   failures: readonly { image: string; error: AdmissionError }[],
 ): string {

@@ -29,7 +29,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
   })
 }
 
-/** The rule a finding is of, as upstream names it (image-validating-policy.md, appendix B). */
+/** The rule name that Kyverno reports for such a finding. */
 export function ruleOf({ prepared, status, message, exempt }: Finding): string {
   if (exempt) return 'exception'
   if (status !== 'error') return prepared.policy.name
@@ -50,7 +50,7 @@ function exemptedText(
   ].join(', ')
 }
 
-/** The images that are why a policy is against a request, as far as that is known, each with what was found of it. */
+/** The images known to have failed a policy, each with its attestors' reasons. */
 function failedImages({ image, reasons }: Finding): FailedImage[] {
   const found = new Map<string, string[]>(image === undefined ? [] : [[image, []]])
   for (const each of reasons) {
@@ -63,7 +63,10 @@ function failedImages({ image, reasons }: Finding): FailedImage[] {
   return [...found].map(([name, texts]) => ({ image: name, reason: texts.join('; ') }))
 }
 
-/** What the mutate phase could not pin, for policies that do more than audit. Those that are against the request for it say so themselves. */
+/**
+ * Warnings about images that mutate could not pin. Left out for Audit-only policies, and for those
+ * whose finding already says so.
+ */
 export function unpinnedWarnings(
   failures: readonly PinningFailure[],
   findings: readonly Finding[],
@@ -76,8 +79,9 @@ export function unpinnedWarnings(
 }
 
 /**
- * Why signatures did not count, one warning each, unless the message says it already: the policy's own says what it wants, not what was found.
- * The reason comes first, because a long warning loses its end. Policies that only audit stay silent.
+ * One warning per failed verification, unless the message already includes it: a policy's message
+ * says what it requires, not what was found. The reason comes first because long warnings are
+ * truncated. Audit-only policies give none.
  */
 export function warningsOf(findings: readonly Finding[]): string[] {
   const told = findings.filter(({ status, prepared }) => {
@@ -97,14 +101,17 @@ export function warningsOf(findings: readonly Finding[]): string[] {
   return [...new Set(texts)].slice(0, MAX_REASON_WARNINGS)
 }
 
-/** The image follows in full. Whole digests before it would push what was found off the line; the log has them. */
+/**
+ * Shortens digests in a reason, where they would push the rest off the line. The image follows in
+ * full, and the log has them all.
+ */
 function withoutDigests(reason: string): string {
   return reason
     .replace(/@sha256:[0-9a-f]{64}/g, '')
     .replace(/(sha256[:-][0-9a-f]{7})[0-9a-f]{57}/g, '$1…')
 }
 
-/** The engine's part of a decision's log line: as much of it as a line may hold, and how much is missing. */
+/** The engine's part of a decision's log line, truncated, with counts of what was omitted. */
 export function toRecord(
   findings: readonly Finding[],
   { inquiry, seal }: { inquiry: Inquiry; seal: SealUse },

@@ -7,24 +7,29 @@ import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
 import type { CompiledPolicy } from '../types.ts'
 
-/** Fields from the object down; the object itself has none. */
+/** A field path into the object; empty for the whole object. */
 type Path = readonly string[]
 
-/** What a policy reads of an object. Messages and audit annotations may read more, and decide nothing. */
+/**
+ * The fields that a policy reads. Messages and audit annotations are left out: they decide nothing.
+ */
 interface Reads {
-  /** To know whether it is about the object. */
+  /** Read by the object selector and match conditions. */
   matching: readonly Path[]
   extracting: readonly Path[]
-  /** For the verdict on an object that it is about. */
+  /** Read for the verdict. */
   judging: readonly Path[]
 }
 
-/** False for an UPDATE that leaves everything alone that the policy reads of the object: nobody has to be asked. */
+/** False for an UPDATE that changes nothing the policy reads, which then needs no evaluation. */
 export function isAffected(prepared: PreparedPolicy, subject: RequestView): boolean {
   return changesVerdict(prepared, subject) || changes(readsOf(prepared).matching, subject)
 }
 
-/** False where a policy that is about the old and the new object says the same of both, whatever registries would answer. */
+/**
+ * False if the policy must give the old and the new object the same verdict, whatever registries
+ * answer.
+ */
 export function changesVerdict(prepared: PreparedPolicy, subject: RequestView): boolean {
   const [before, after] = [subject.update?.unchanged.extraction, subject.extraction]
   if (before?.status !== 'ok' || after.status !== 'ok') return true
@@ -43,7 +48,7 @@ function changes(paths: readonly Path[], { request }: RequestView): boolean {
   )
 }
 
-/** By policy, so that its expressions are looked through once. */
+/** Cached, so that a policy's expressions are walked once. */
 const known = new WeakMap<PreparedPolicy, Reads>()
 
 function readsOf(prepared: PreparedPolicy): Reads {
@@ -78,21 +83,24 @@ function readBy(expressions: readonly { expression: CheckedExpression }[]): Path
 function pathsIn(ast: Node): Path[] {
   const ofRequest = allChainsOf(ast, 'request').flatMap(({ steps }) => {
     const [first, ...rest] = steps
-    // Whoever does not say which part reads any.
+    // `request` used as a whole, or with a computed key, may read anything.
     if (first?.key === undefined) return [[]]
     return first.key === 'object' ? [pathOf(rest)] : []
   })
   return [...allChainsOf(ast, 'object').map(({ steps }) => pathOf(steps)), ...ofRequest]
 }
 
-/** As far as the fields are written out. */
+/** The literal prefix of a chain of selections. */
 function pathOf(steps: readonly { key: string | undefined }[]): Path {
   const keys = steps.map(({ key }) => key)
   const end = keys.indexOf(undefined)
   return keys.slice(0, end < 0 ? keys.length : end).filter((key) => key !== undefined)
 }
 
-/** What stands at a path, in a list that is empty where nothing does. A list or a scalar on the way counts as a whole. */
+/**
+ * The value at a path, wrapped in a list that is empty if it is absent. A list or scalar met on the
+ * way is returned whole.
+ */
 function valueAt(object: JsonValue, path: Path): JsonValue[] {
   let at = object
   for (const [depth, key] of path.entries()) {

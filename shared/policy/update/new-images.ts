@@ -3,8 +3,9 @@ import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
 
 /**
- * True when a request brings in an image: then all of its images are judged as on creation. An UPDATE does so where a container has
- * another image than before, whether or not a policy is about that one, or where an extractor of a policy finds one that it did not find.
+ * True when a request adds an image; then all its images are judged as on creation. An UPDATE does
+ * if any container's image changes, matched by a policy or not, or if a policy's extractor finds
+ * one that it did not find in the old object.
  */
 export async function bringsImages(
   policies: readonly PreparedPolicy[],
@@ -15,7 +16,7 @@ export async function bringsImages(
   if (policies.some((prepared) => extracted(prepared, subject)?.size)) return true
   const failing = policies.filter((prepared) => extracted(prepared, subject) === undefined)
   if (failing.length === 0) return false
-  // An extractor that fails may hide any image, but no new one in fields that stay as they were.
+  // A failing extractor may hide any image, but not a new one if the fields it reads are unchanged.
   const { changesExtracted } = await import('./affected.ts')
   return failing.some((prepared) => changesExtracted(prepared, subject))
 }
@@ -47,7 +48,10 @@ function extracted(
   })
 }
 
-/** The images of a list that leaving some out of the old one does not explain. Its places have no names, so a second use or a move is new too. */
+/**
+ * The images that keep `after` from being a subsequence of `before`. Positions in such a list have
+ * no names, so a repeated or moved image is new too.
+ */
 export function addedTo(before: readonly string[], after: readonly string[]): string[] {
   let next = 0
   return after.filter((image) => {

@@ -21,7 +21,10 @@ export function mayBringUnlisted(
   return added.some((image) => !listed.all.includes(image))
 }
 
-/** The images that validations ask about while they get no answer. Each runs alone, since one that fails hides those behind it. */
+/**
+ * The images that the validations pass to verification functions, found with a host that never
+ * answers. Each validation runs alone, since a failing one hides those after it.
+ */
 function askedAbout(prepared: PreparedPolicy, subject: RequestView): string[] {
   const images: string[] = []
   const host: Host = ({ name, args: [image] }) => {
