@@ -18,6 +18,8 @@ export type JsonValue =
   | JsonValue[]
   | { [key: string]: JsonValue }
 
+export type JsonObject = { [key: string]: JsonValue }
+
 /** A number whose text says it is not an integer although its value is, such as `1.0`. */
 export class JsonDouble {
   readonly value: number
@@ -410,5 +412,3 @@ function writeDouble(value: number): string {
   const text = writeInteger(value)
   return /[.e]/.test(text) ? text : `${text}.0`
 }
-
-export type JsonObject = { [key: string]: JsonValue }

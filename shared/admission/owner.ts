@@ -6,7 +6,7 @@ import type { AdmissionRequest } from './types.ts'
  * its controller would revert the change, or not recognise the object and create another, for ever.
  * Controllers do neither with Pods.
  */
-export function isKept({ object, resource }: AdmissionRequest): boolean {
+export function isControllerOwned({ object, resource }: AdmissionRequest): boolean {
   return isControlled(object) && !(resource.group === '' && resource.resource === 'pods')
 }
 

@@ -1,5 +1,5 @@
 import { getOwn, isJsonObject } from '../json.ts'
-import { isKept } from './owner.ts'
+import { isControllerOwned } from './owner.ts'
 import type { AdmissionRequest } from './types.ts'
 
 /**
@@ -14,7 +14,7 @@ export function isPatchable(request: AdmissionRequest): boolean {
   return (
     (operation === 'CREATE' || operation === 'UPDATE') &&
     !REVIEW_GROUPS.includes(resource.group) &&
-    !isKept(request) &&
+    !isControllerOwned(request) &&
     !isMirrorPod(request)
   )
 }

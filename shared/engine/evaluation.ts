@@ -7,7 +7,7 @@ import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { uncovered } from './facts/call-parts.ts'
-import { describe } from './facts/inconclusive.ts'
+import { describeInconclusive } from './facts/inconclusive.ts'
 import type { Inquiry } from './facts/inquiry.ts'
 import { type CallLedger, newPass } from './facts/ledger.ts'
 import type { Learned, Settled } from './facts/settled.ts'
@@ -49,7 +49,7 @@ export interface Finding {
   reasons: readonly Reason[]
   failedOpen?: true
   /** The object already failed before this update, which adds no image: reported, not denied. */
-  standing?: true
+  preexisting?: true
 }
 
 /** Exceptions for single images, by policy. */
@@ -69,17 +69,17 @@ export interface Applied {
  */
 export function applyConditions(
   policies: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   now: () => number,
-  counting?: ReadonlySet<string>,
+  enabled?: ReadonlySet<string>,
 ): Applied {
   const applied: PreparedPolicy[] = []
   const exemptions = new Map<PreparedPolicy, PartialExemption>()
   const findings: Finding[] = []
   for (const prepared of policies) {
-    const result = matchConditions(prepared, subject)
+    const result = matchConditions(prepared, view)
     if (result.status === 'matched') {
-      const exemption = prepared.exceptions?.about(subject, now(), counting)
+      const exemption = prepared.exceptions?.about(view, now(), enabled)
       const found = exemption && exemptFinding(prepared, exemption)
       if (found !== undefined) findings.push(found)
       else applied.push(prepared)
@@ -106,14 +106,14 @@ function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding 
  */
 export async function evaluateAll(
   policies: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   { ledger, inquiry, exemptions }: { ledger: CallLedger; inquiry: Inquiry; exemptions: Exemptions },
 ): Promise<Finding[]> {
   const findings = new Map<PreparedPolicy, Finding>()
   for (let round = 1; ; round++) {
     for (const prepared of policies) {
       if (findings.has(prepared)) continue
-      const found = evaluateOnce(prepared, subject, ledger, exemptions.get(prepared))
+      const found = evaluateOnce(prepared, view, ledger, exemptions.get(prepared))
       if (found !== undefined) findings.set(prepared, found)
     }
     if (findings.size === policies.length || round === MAX_SETTLE_ROUNDS) break
@@ -137,20 +137,20 @@ export async function evaluateAll(
  */
 function evaluateOnce(
   prepared: PreparedPolicy,
-  subject: RequestView,
+  view: RequestView,
   ledger: CallLedger,
   exemption: PartialExemption | undefined,
 ): Finding | undefined {
   const [without, withThem] = [newPass('low'), newPass('high')]
-  const low = evaluate(prepared, subject, hostOf(prepared, ledger, without), exemption)
+  const low = evaluate(prepared, view, hostOf(prepared, ledger, without), exemption)
   if (low.status === 'pending') return undefined
-  const told = () => withExceptions(toFinding(prepared, low, subject, ledger), exemption)
-  if (without.seen.length === 0 || low.status === 'pass') return told()
-  const high = evaluate(prepared, subject, hostOf(prepared, ledger, withThem), exemption)
+  const certain = () => withExceptions(toFinding(prepared, low, view, ledger), exemption)
+  if (without.seen.length === 0 || low.status === 'pass') return certain()
+  const high = evaluate(prepared, view, hostOf(prepared, ledger, withThem), exemption)
   if (high.status === 'pending') return undefined
-  if (high.status === low.status) return told()
-  const message = `failed to evaluate policy: could not verify ${describe([...without.seen, ...withThem.seen])}`
-  const found = failed(prepared, message, subject, ledger)
+  if (high.status === low.status) return certain()
+  const message = `failed to evaluate policy: could not verify ${describeInconclusive([...without.seen, ...withThem.seen])}`
+  const found = failed(prepared, message, view, ledger)
   return {
     ...found,
     images: low.status === 'fail' ? low.images : [],
@@ -169,10 +169,10 @@ function withExceptions(found: Finding, exemption: PartialExemption | undefined)
 function failed(
   prepared: PreparedPolicy,
   message: string,
-  subject: RequestView,
+  view: RequestView,
   ledger: CallLedger,
 ): Finding {
-  const images = imagesOf(prepared, subject)
+  const images = imagesOf(prepared, view)
   const learned = learnedOf(prepared, images.status === 'ok' ? images.all : [], ledger)
   const outages = learned.map(({ asked, settled }) => {
     const error = unreadOf(settled)
@@ -195,10 +195,10 @@ function hostOf({ policy }: PreparedPolicy, ledger: CallLedger, pass: Pass): Hos
 function toFinding(
   prepared: PreparedPolicy,
   result: Exclude<EvaluationResult, { status: 'pending' }>,
-  subject: RequestView,
+  view: RequestView,
   ledger: CallLedger,
 ): Finding {
-  if (result.status === 'error') return failed(prepared, result.message, subject, ledger)
+  if (result.status === 'error') return failed(prepared, result.message, view, ledger)
   const learned = learnedOf(prepared, result.images, ledger)
   return { prepared, ...result, learned, reasons: reasonsOf(learned) }
 }

@@ -5,7 +5,7 @@ import { FactSet } from '../outcome/facts.ts'
 import { type ReviewNeeds, reviewNeeds } from '../policy/analysis/image-review-needs.ts'
 import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '../policy/types.ts'
-import { applyPolicies } from './application.ts'
+import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll, type Finding } from './evaluation.ts'
 import type { Inquiry } from './facts/inquiry.ts'
 import { CallLedger } from './facts/ledger.ts'
@@ -58,26 +58,28 @@ async function decideReview(
   isolate: Isolate,
   needs: KnownNeeds,
 ): Promise<EngineDecision> {
-  const subject = viewOf(podRequest(review, uid))
+  const view = viewOf(podRequest(review, uid))
   // Shared by both scopes, so that each tag is resolved once, to one digest.
   const inquiry = isolate.inquiryFor(call)
   const findings = await Promise.all(
-    SCOPES.map((scope) => findingsOf(subject, { ...call, scope, policies: [] }, isolate, inquiry)),
+    SCOPES.map((scope) => findingsOf(view, { ...call, scope, policies: [] }, isolate, inquiry)),
   )
-  const told = findings
+  const all = findings
     .flat()
-    .map((finding) => withoutDoubt(finding, needs.of(finding.prepared.policy, call.exceptions)))
-  return verdictOn(told, inquiry, 'unused')
+    .map((finding) =>
+      failClosedOnImages(finding, needs.of(finding.prepared.policy, call.exceptions)),
+    )
+  return verdictOn(all, inquiry, 'unused')
 }
 
 /**
  * Turns failing open into an error where match conditions read the images. The stand-in Pod lists
  * every image in every container list, so conditions that fail on it might hold for the real Pod.
  */
-function withoutDoubt(finding: Finding, { isAskedByImages }: ReviewNeeds): Finding {
+function failClosedOnImages(finding: Finding, { isAskedByImages }: ReviewNeeds): Finding {
   if (finding.failedOpen === undefined || !isAskedByImages) return finding
-  const { failedOpen: _, ...told } = finding
-  return { ...told, status: 'error' }
+  const { failedOpen: _, ...rest } = finding
+  return { ...rest, status: 'error' }
 }
 
 /**
@@ -85,17 +87,17 @@ function withoutDoubt(finding: Finding, { isAskedByImages }: ReviewNeeds): Findi
  * evidence must not satisfy a cluster-wide one.
  */
 async function findingsOf(
-  subject: RequestView,
+  view: RequestView,
   call: EngineCall,
   isolate: Isolate,
   inquiry: Inquiry,
 ): Promise<Finding[]> {
-  const selected = await isolate.select(subject.request, call)
-  const applied = await applyPolicies(selected, subject, call, isolate, inquiry)
+  const selected = await isolate.select(view.request, call)
+  const applied = await applyPolicies(selected, view, call, isolate, inquiry)
   const { policies, exemptions, findings } = applied
   const ledger = new CallLedger(new FactSet(), { isSealed: () => false })
-  const evaluated = await evaluateAll(policies, subject, { ledger, inquiry, exemptions })
-  return requireEvidence([...findings, ...evaluated], subject, ledger)
+  const evaluated = await evaluateAll(policies, view, { ledger, inquiry, exemptions })
+  return requireEvidence([...findings, ...evaluated], view, ledger)
 }
 
 /** Why the review cannot be decided; undefined when it can. */
@@ -115,7 +117,7 @@ function whyUndecidable(
     if (need !== undefined) {
       return `policy ${key} needs ${need.what} in ${need.path}, which no ImageReview carries`
     }
-    if (isAsked && namespace === undefined && isOfNamespaces(policy)) {
+    if (isAsked && namespace === undefined && needsNamespace(policy)) {
       return `the ImageReview names no namespace, so that it cannot be told whether policy ${key} is about it`
     }
   }
@@ -123,7 +125,7 @@ function whyUndecidable(
 }
 
 /** True for a policy that matches only requests with a namespace, which a real Pod always has. */
-function isOfNamespaces({ namespace, matchConstraints }: CompiledPolicy): boolean {
+function needsNamespace({ namespace, matchConstraints }: CompiledPolicy): boolean {
   return (
     namespace !== undefined ||
     matchConstraints.resourceRules.some(({ scope }) => scope === 'Namespaced')
@@ -134,11 +136,11 @@ function isOfNamespaces({ namespace, matchConstraints }: CompiledPolicy): boolea
 class KnownNeeds {
   readonly #known = new WeakMap<CompiledPolicy, Map<ReadonlySet<string> | undefined, ReviewNeeds>>()
 
-  of(policy: CompiledPolicy, counting: ReadonlySet<string> | undefined): ReviewNeeds {
+  of(policy: CompiledPolicy, enabled: ReadonlySet<string> | undefined): ReviewNeeds {
     const known = this.#known.get(policy) ?? new Map<ReadonlySet<string> | undefined, ReviewNeeds>()
     this.#known.set(policy, known)
-    const found = known.get(counting) ?? reviewNeeds(policy, counting)
-    known.set(counting, found)
+    const found = known.get(enabled) ?? reviewNeeds(policy, enabled)
+    known.set(enabled, found)
     return found
   }
 }

@@ -34,11 +34,11 @@ export interface Isolate {
   inquiryFor(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Inquiry
 }
 
-const NOBODY = async (): Promise<ContextPorts> => ({})
+const NO_CONTEXT = async (): Promise<ContextPorts> => ({})
 
 /** The state that both phases of an engine share. */
 export function createIsolate(options: EngineOptions): Isolate {
-  const { live, now, context = NOBODY } = options
+  const { live, now, context = NO_CONTEXT } = options
   const resolved = new Cache<Attestor>(MAX_RESOLVED_ATTESTORS)
   return {
     options,

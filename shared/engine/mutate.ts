@@ -12,16 +12,16 @@ import {
 } from '../outcome/annotation.ts'
 import { decide } from '../policy/decide.ts'
 import { viewOf } from '../policy/request-view.ts'
-import { applyPolicies } from './application.ts'
-import { appliedPolicies } from './applied.ts'
+import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
-import { isAtRest, keepDigests } from './existing/unchanged.ts'
+import { appliedPolicies } from './event-data.ts'
+import { addsNoImage, keepDigests } from './existing/unchanged.ts'
 import { CallLedger } from './facts/ledger.ts'
 import { lastingHandOver, openHandOver } from './hand-over/open.ts'
 import { withEarlierWebhooks } from './hand-over/record.ts'
 import { sealFindings } from './hand-over/seal.ts'
 import type { Isolate } from './isolate.ts'
-import { inFirstWords, withPinningFailures } from './messages/explain.ts'
+import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { toRecord, toResults, unpinnedWarnings, warningsOf } from './messages/reporting.ts'
 import { pinImages } from './pinning.ts'
 import { requireEvidence } from './required.ts'
@@ -58,7 +58,7 @@ async function mutate(
   const kept = await keepDigests(first, call, isolate)
   const request = withPatches(sent, kept)
   const original = request === sent ? first : viewOf(request, first)
-  if (await isAtRest(original, call, isolate)) return unchanged(request, kept)
+  if (await addsNoImage(original, call, isolate)) return unchanged(request, kept)
   const selected = await isolate.select(request, call)
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
   const opened = await withEarlierWebhooks(await openHandOver(request, call, options), request)
@@ -68,11 +68,15 @@ async function mutate(
   const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)
   const ledger = new CallLedger(handOver.facts, { isSealed: () => false })
   // With nothing to pin it is the same object, and its images are known already.
-  const subject = pinned === request ? original : viewOf(pinned, original)
+  const view = pinned === request ? original : viewOf(pinned, original)
   const { exemptions } = applied
-  const evaluated = await evaluateAll(applied.policies, subject, { ledger, inquiry, exemptions })
-  const found = requireEvidence([...applied.findings, ...evaluated], subject, ledger)
-  const findings = inFirstWords(opened, withPinningFailures(found, pinning.failures), options)
+  const evaluated = await evaluateAll(applied.policies, view, { ledger, inquiry, exemptions })
+  const found = requireEvidence([...applied.findings, ...evaluated], view, ledger)
+  const findings = withFirstOutageMessage(
+    opened,
+    withPinningFailures(found, pinning.failures),
+    options,
+  )
   const { silent } = inquiry
   const sealed = await sealFindings(findings, pinned, call, {
     ...options,

@@ -28,17 +28,17 @@ export interface PinningFailure {
  */
 export async function pinImages(
   policies: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   inquiry: Inquiry,
 ): Promise<Pinning> {
-  const { extraction } = subject
+  const { extraction } = view
   if (extraction.status === 'error') return { patches: [], failures: [] }
-  const places = subject.update?.images.places ?? extraction.found.images
+  const places = view.update?.images.places ?? extraction.found.images
   const present = new Set(places.map(({ image }) => image))
   /** Image → the policies that want it pinned. */
   const wanted = new Map<string, CompiledPolicy[]>()
   for (const prepared of policies) {
-    for (const image of imagesToPin(prepared, subject)) {
+    for (const image of imagesToPin(prepared, view)) {
       if (present.has(image)) wanted.set(image, [...(wanted.get(image) ?? []), prepared.policy])
     }
   }
@@ -101,9 +101,9 @@ async function digestOf(
  * The unpinned images that the request adds. Rewriting an existing one would restart its
  * containers.
  */
-export function imagesToPin(prepared: PreparedPolicy, subject: RequestView): readonly string[] {
+export function imagesToPin(prepared: PreparedPolicy, view: RequestView): readonly string[] {
   if (!prepared.policy.mutateDigest) return []
-  const images = imagesOf(prepared, subject)
+  const images = imagesOf(prepared, view)
   if (images.status === 'error') return []
-  return images.all.filter((image) => !isPinned(image) && isNewImage(prepared, subject, image))
+  return images.all.filter((image) => !isPinned(image) && isNewImage(prepared, view, image))
 }

@@ -9,10 +9,10 @@ import type { CallLedger } from './facts/ledger.ts'
  */
 export function requireEvidence(
   findings: readonly Finding[],
-  subject: RequestView,
+  view: RequestView,
   ledger: CallLedger,
 ): Finding[] {
-  if (!runsImages(subject)) return [...findings]
+  if (!runsImages(view)) return [...findings]
   return findings.map((finding) => {
     const { status, images, prepared } = finding
     if (status !== 'pass' || finding.failedOpen || !prepared.policy.required) return finding

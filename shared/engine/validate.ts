@@ -1,4 +1,4 @@
-import { isKept } from '../admission/owner.ts'
+import { isControllerOwned } from '../admission/owner.ts'
 import { denied } from '../admission/response.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
@@ -6,7 +6,7 @@ import { isPinned } from '../image/pin.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
-import { applyPolicies } from './application.ts'
+import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import type { Inquiry } from './facts/inquiry.ts'
 import { CallLedger } from './facts/ledger.ts'
@@ -43,11 +43,11 @@ async function validate(
 ): Promise<EngineDecision> {
   const { options } = isolate
   const inquiry = isolate.inquiryFor(call)
-  const subject = viewOf(request)
+  const view = viewOf(request)
   const selected = await isolate.select(request, call)
-  const isNew = await bringsImages(selected, subject)
-  const concerned = await concernedOf(selected, subject, { call, isolate, inquiry, isNew })
-  const applied = await applyPolicies(concerned, subject, call, isolate, inquiry)
+  const isNew = await bringsImages(selected, view)
+  const concerned = await policiesToJudge(selected, view, { call, isolate, inquiry, isNew })
+  const applied = await applyPolicies(concerned, view, call, isolate, inquiry)
   const { policies, exemptions, findings: settled } = applied
   const isStrict =
     options.outcomes.onMissing === 'deny' && isNew && policies.length > 0 && isHandedOver(request)
@@ -59,23 +59,23 @@ async function validate(
   inquiry.noteSilence(handOver.seal)
   const missing = isStrict ? unevaluated(policies, handOver) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
-  const isSealed = (image: string) => isStrict && canBeSealed(image, subject)
+  const isSealed = (image: string) => isStrict && canBeSealed(image, view)
   const ledger = new CallLedger(handOver.facts, { isSealed })
-  const evaluated = await evaluateAll(covered, subject, { ledger, inquiry, exemptions })
+  const evaluated = await evaluateAll(covered, view, { ledger, inquiry, exemptions })
   if (concerned.length < selected.length && evaluated.some((each) => lacksEvidence(each, ledger))) {
     // Policies that do not judge this request may still supply evidence that others require.
     const others = selected.filter((each) => !concerned.includes(each))
-    const rest = await applyPolicies(others, subject, call, isolate, inquiry)
-    await evaluateAll(rest.policies, subject, { ledger, inquiry, exemptions: rest.exemptions })
+    const rest = await applyPolicies(others, view, call, isolate, inquiry)
+    await evaluateAll(rest.policies, view, { ledger, inquiry, exemptions: rest.exemptions })
   }
-  const found = requireEvidence([...settled, ...missing, ...evaluated], subject, ledger)
+  const found = requireEvidence([...settled, ...missing, ...evaluated], view, ledger)
   if (found.every(({ status }) => status === 'pass')) return verdictOn(found, inquiry, handOver.use)
   const { explain } = await import('./messages/explain.ts')
   const findings = await explain(found, { request, call, options, handOver, inquiry })
   if (isNew) return verdictOn(findings, inquiry, handOver.use)
-  const { markStanding } = await import('./existing/prior-failures.ts')
-  const standing = { ledger, inquiry, now: options.now, counting: call.exceptions }
-  return verdictOn(await markStanding(findings, subject, standing), inquiry, handOver.use)
+  const { markPreexisting } = await import('./existing/preexisting.ts')
+  const preexisting = { ledger, inquiry, now: options.now, enabled: call.exceptions }
+  return verdictOn(await markPreexisting(findings, view, preexisting), inquiry, handOver.use)
 }
 
 /**
@@ -83,9 +83,9 @@ async function validate(
  * judgement of its Pods, and an update without a new image to the policies that read what it
  * changes.
  */
-async function concernedOf(
+async function policiesToJudge(
   selected: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   {
     isNew,
     call,
@@ -94,13 +94,13 @@ async function concernedOf(
   }: { isNew: boolean; call: EngineCall; isolate: Isolate; inquiry: Inquiry },
 ): Promise<readonly PreparedPolicy[]> {
   let concerned = selected
-  if (isKept(subject.request)) {
+  if (isControllerOwned(view.request)) {
     const { withoutJudgedPods } = await import('./existing/controlled.ts')
-    concerned = await withoutJudgedPods(selected, subject, call, isolate, inquiry)
+    concerned = await withoutJudgedPods(selected, view, call, isolate, inquiry)
   }
   if (isNew || concerned.length === 0) return concerned
   const { isAffected } = await import('../policy/update/affected.ts')
-  return concerned.filter((each) => isAffected(each, subject))
+  return concerned.filter((each) => isAffected(each, view))
 }
 
 /**

@@ -44,7 +44,9 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
       known ?? policies.index([fact.policy, fact.policyHash, 0]),
       functions.index(fact.function),
       images.index(fact.image),
-      attestors.index(fact.material === undefined ? fact.attestor : [fact.attestor, fact.material]),
+      attestors.index(
+        fact.inputsHash === undefined ? fact.attestor : [fact.attestor, fact.inputsHash],
+      ),
       ...(fact.attestation === undefined || fact.payload === undefined
         ? []
         : [
@@ -130,10 +132,10 @@ function readSilent(row: JsonValue): [string, number] {
   return [text(host), Number(waitedMs)]
 }
 
-function readAttestor(row: JsonValue): Pick<Fact, 'attestor' | 'material'> {
+function readAttestor(row: JsonValue): Pick<Fact, 'attestor' | 'inputsHash'> {
   if (typeof row === 'string') return { attestor: row }
   const [name, hash] = tuple(row, ['string', 'string'])
-  return { attestor: text(name), material: text(hash) }
+  return { attestor: text(name), inputsHash: text(hash) }
 }
 
 /** The two tables of facts about attestations, empty where there are none. */

@@ -4,7 +4,7 @@ import type { Fact, Outcomes } from './types.ts'
 /** The members that identify a fact. */
 export type FactAbout = Pick<Fact, 'policyHash' | 'function' | 'image' | 'attestor'> & {
   attestation?: string | undefined
-  material?: string | undefined
+  inputsHash?: string | undefined
 }
 
 /**
@@ -58,13 +58,20 @@ export function isLasting(fact: Pick<Fact, 'image' | 'digest'>): boolean {
 }
 
 function factKey(about: FactAbout): string {
-  const { policyHash, function: name, image, attestor, attestation, material } = about
-  if (attestation === undefined && material === undefined) {
+  const { policyHash, function: name, image, attestor, attestation, inputsHash } = about
+  if (attestation === undefined && inputsHash === undefined) {
     // The fast key for most facts. The attestor's length makes it unambiguous, and it never starts
     // like the JSON below.
     return `${policyHash}|${name}|${attestor.length}|${attestor}${image}`
   }
-  return JSON.stringify([policyHash, name, image, attestor, attestation ?? null, material ?? null])
+  return JSON.stringify([
+    policyHash,
+    name,
+    image,
+    attestor,
+    attestation ?? null,
+    inputsHash ?? null,
+  ])
 }
 
 function policyKey(policy: string, policyHash: string): string {

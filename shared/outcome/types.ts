@@ -21,7 +21,7 @@ export interface Fact {
    * For an attestor with expressions, SHA-256 hex of their results: other results mean another
    * signer.
    */
-  material?: string
+  inputsHash?: string
   /**
    * The attestation's name and the blob of its payload; both set for `verifyAttestationSignatures`
    * only.

@@ -20,15 +20,12 @@ export function attestorValues(
 ): Record<string, AttestorValue> {
   const values: Record<string, AttestorValue> = Object.create(null)
   for (const attestor of planned) {
-    values[attestor.name] = new AttestorValue(attestor.name, materialOf(attestor, activation))
+    values[attestor.name] = new AttestorValue(attestor.name, inputsOf(attestor, activation))
   }
   return values
 }
 
-function materialOf(
-  attestor: PlannedAttestor,
-  activation: () => Activation,
-): EvaluateAttestorInputs {
+function inputsOf(attestor: PlannedAttestor, activation: () => Activation): EvaluateAttestorInputs {
   let known: { result: readonly string[] | CelError; pending: boolean } | undefined
   return (frame) => {
     known ??= evaluate(attestor, activation(), frame)

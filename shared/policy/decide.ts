@@ -31,7 +31,7 @@ export interface PolicyResult {
   /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
   failedOpen?: true
   /** The object already failed before this update, so the update is not denied. */
-  standing?: true
+  preexisting?: true
   /** Describes what exceptions exempted. */
   exempted?: string
   /** Where the policy failed: the images, as far as they are known. */
@@ -113,12 +113,12 @@ export function admitInAuditMode<D extends Decision>(
   const { status, ...rest } = decision
   if (decision.allowed) return rest
   const message = status?.message ?? 'denied without explanation'
-  const told = `would be denied, but this cluster is in audit mode: ${message}`
+  const warning = `would be denied, but this cluster is in audit mode: ${message}`
   return {
     ...rest,
     allowed: true,
-    warnings: [told, ...decision.warnings],
-    auditAnnotations: { ...decision.auditAnnotations, ...auditEntry(AUDIT_MODE, told) },
+    warnings: [warning, ...decision.warnings],
+    auditAnnotations: { ...decision.auditAnnotations, ...auditEntry(AUDIT_MODE, warning) },
     record: { ...decision.record, wouldDeny: cut(message, MAX_RECORDED_CHARS) },
     ...(status && { audited: status }),
   }
@@ -142,14 +142,14 @@ function isAgainst(result: PolicyResult, action: ValidationAction): boolean {
 }
 
 function isDenied(result: PolicyResult): boolean {
-  return isAgainst(result, 'Deny') && result.standing === undefined
+  return isAgainst(result, 'Deny') && result.preexisting === undefined
 }
 
 /** `Policy <name> failed: <message>`, `Policy <name> error: <message>`. */
 function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
   const verb = result.status === 'error' ? 'error' : 'failed'
-  const since = result.standing ? ' (no better before this update)' : ''
+  const since = result.preexisting ? ' (no better before this update)' : ''
   return `Policy ${result.policy} ${verb}: ${result.message}${since}`
 }
 

@@ -28,13 +28,13 @@ export type ConditionsResult =
  * Then evaluates the match conditions in order: any `false` decides, even after an error; errors
  * without a `false` go to the failurePolicy.
  */
-export function matchConditions(prepared: PreparedPolicy, subject: RequestView): ConditionsResult {
-  const selected = selectsNamespace(prepared, subject)
+export function matchConditions(prepared: PreparedPolicy, view: RequestView): ConditionsResult {
+  const selected = selectsNamespace(prepared, view)
   if (selected !== undefined) return selected
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   const errors: string[] = []
   for (const { name, program } of prepared.matchConditions) {
-    const result = program.evaluate(subject.activation, { budget })
+    const result = program.evaluate(view.activation, { budget })
     if (result.kind === 'error') errors.push(`match condition ${name}: ${result.message}`)
     else if (result.value !== true) return { status: 'unmatched', condition: name }
   }
@@ -93,23 +93,22 @@ export type EvaluationResult =
  */
 export function evaluate(
   prepared: PreparedPolicy,
-  subject: RequestView,
+  view: RequestView,
   host: Host,
   exemption?: PartialExemption,
 ): EvaluationResult {
-  const matched = imagesOf(prepared, subject)
+  const matched = imagesOf(prepared, view)
   if (matched.status === 'error') return failure(matched.message)
   const images = exemption === undefined ? matched : exemption.judge(matched, host)
   if (images.status === 'pending') return images
   if (images.status === 'error') return failure(images.message)
-  const isChecked =
-    prepared.policy.verifyDigest && runsImages(subject) && !isMirrorPod(subject.request)
-  const digests = isChecked ? missingDigest(prepared, subject, images.all) : undefined
+  const isChecked = prepared.policy.verifyDigest && runsImages(view) && !isMirrorPod(view.request)
+  const digests = isChecked ? missingDigest(prepared, view, images.all) : undefined
   if (digests !== undefined) return digests
   const run = new Run(
     prepared,
-    activationOf(prepared, subject, images.map, exemption),
-    matchedOnly(prepared, subject, host),
+    activationOf(prepared, view, images.map, exemption),
+    matchedOnly(prepared, view, host),
   )
   const verdict = run.validations()
   if (verdict.status === 'pending' || verdict.status === 'error') return verdict
@@ -128,14 +127,14 @@ const NO_EXCEPTIONS: PartialExemption['variable'] = { allowedImages: [], allowed
 /** Variables are evaluated at most once per pass: what waited for the host in one pass is asked again in the next. */
 function activationOf(
   prepared: PreparedPolicy,
-  subject: RequestView,
+  view: RequestView,
   images: Readonly<Record<string, readonly string[]>>,
   exemption: PartialExemption | undefined,
 ): Activation {
   const { attestations } = prepared
   const exceptions = exemption?.variable ?? NO_EXCEPTIONS
   const attestors = prepared.attestors(() => all)
-  const activation = { ...subject.activation, images, attestors, attestations, exceptions }
+  const activation = { ...view.activation, images, attestors, attestations, exceptions }
   const all: Activation = {
     ...activation,
     variables: new Variables(prepared.variables, activation),
@@ -146,12 +145,12 @@ function activationOf(
 /** Every matched image that the request brings in must be pinned; the first that is not fails the policy before anything is looked up. */
 function missingDigest(
   prepared: PreparedPolicy,
-  subject: RequestView,
+  view: RequestView,
   images: readonly string[],
 ): EvaluationResult | undefined {
   for (const image of images) {
-    if (!isNewImage(prepared, subject, image)) continue
-    const known = hasDigest(subject, image)
+    if (!isNewImage(prepared, view, image)) continue
+    const known = hasDigest(view, image)
     if (known === true) continue
     if (known !== false) {
       return failure(`failed to parse image reference ${image}: ${known.message}`)
@@ -166,11 +165,11 @@ function missingDigest(
  * A host that answers 0, without any lookup, for images outside the policy's
  * `matchImageReferences`.
  */
-function matchedOnly(prepared: PreparedPolicy, subject: RequestView, host: Host): Host {
+function matchedOnly(prepared: PreparedPolicy, view: RequestView, host: Host): Host {
   return (call) => {
     const [image] = call.args
     if (!COUNTS.has(call.name) || typeof image !== 'string') return host(call)
-    const match = matchesImage(prepared, subject, image)
+    const match = matchesImage(prepared, view, image)
     if (match.status === 'error') return { kind: 'error', message: match.message }
     return match.matched ? host(call) : { kind: 'value', value: 0 }
   }

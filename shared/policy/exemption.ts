@@ -39,7 +39,7 @@ export type JudgedImages = { status: 'pending' } | ImagesResult
 /** The prepared exceptions of one policy, reusable across requests. */
 export interface Exceptions {
   /** `now` is epoch milliseconds; `enabled` names the cluster's exceptions, all when absent. */
-  about(subject: RequestView, now: number, counting?: ReadonlySet<string>): Exemption
+  about(view: RequestView, now: number, enabled?: ReadonlySet<string>): Exemption
 }
 
 /** An exception whose expressions are planned. */
@@ -67,11 +67,11 @@ export function prepareExceptions(
     }),
   )
   return {
-    about: (subject, now, counting) =>
+    about: (view, now, enabled) =>
       about(
-        counting === undefined ? all : all.filter(({ name }) => counting.has(name)),
+        enabled === undefined ? all : all.filter(({ name }) => enabled.has(name)),
         failsOpen(policy),
-        subject,
+        view,
         now,
       ),
   }
@@ -80,13 +80,13 @@ export function prepareExceptions(
 function about(
   all: readonly Prepared[],
   isLenient: boolean,
-  subject: RequestView,
+  view: RequestView,
   now: number,
 ): Exemption {
   const applying: Prepared[] = []
   for (const exception of all) {
     if (isExpired(exception, now)) continue
-    const match = matches(exception, subject)
+    const match = matches(exception, view)
     if (match === true) applying.push(exception)
     // Under Ignore it does not apply, and the policy is evaluated.
     else if (match !== false && !isLenient) return { status: 'error', message: match }
@@ -107,11 +107,11 @@ export function isExpired(
 /**
  * Any `false` decides, even after an error, as for a policy's conditions. A string is the error.
  */
-function matches({ name, conditions }: Prepared, subject: RequestView): boolean | string {
+function matches({ name, conditions }: Prepared, view: RequestView): boolean | string {
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   let error: string | undefined
   for (const condition of conditions) {
-    const result = condition.program.evaluate(subject.activation, { budget })
+    const result = condition.program.evaluate(view.activation, { budget })
     if (result.kind === 'error') {
       error ??= `failed to evaluate policy: exception ${name}: match condition ${condition.name}: ${result.message}`
     } else if (result.value !== true) return false

@@ -17,11 +17,11 @@ export type EvaluateAttestorInputs = (frame: Frame) => readonly string[] | CelEr
 export class AttestorValue extends Opaque {
   readonly type = 'kyverno.Attestor'
   readonly key: string
-  readonly material: EvaluateAttestorInputs | undefined
-  constructor(name: string, material?: EvaluateAttestorInputs) {
+  readonly inputs: EvaluateAttestorInputs | undefined
+  constructor(name: string, inputs?: EvaluateAttestorInputs) {
     super()
     this.key = name
-    this.material = material
+    this.inputs = inputs
   }
 }
 
@@ -116,7 +116,7 @@ function verify(
       return new CelError(`${name}: the list holds something that is not an attestor`)
     }
     // Goes on after an error, so that all pending calls are queued in one pass.
-    const texts = attestor.material?.(frame)
+    const texts = attestor.inputs?.(frame)
     if (texts instanceof CelError) error ??= texts
     else who.push(texts === undefined ? attestor.key : [attestor.key, ...texts])
   }

@@ -17,8 +17,8 @@ export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error';
  * extractors, filtered by `matchImageReferences`. A policy's extractor replaces a built-in one of
  * the same name.
  */
-export function imagesOf(prepared: PreparedPolicy, subject: RequestView): ImagesResult {
-  return remember(prepared, subject, 'images', () => collect(prepared, subject))
+export function imagesOf(prepared: PreparedPolicy, view: RequestView): ImagesResult {
+  return remember(prepared, view, 'images', () => collect(prepared, view))
 }
 
 /**
@@ -29,13 +29,13 @@ export function imagesOf(prepared: PreparedPolicy, subject: RequestView): Images
  */
 export function matchesImage(
   prepared: PreparedPolicy,
-  subject: RequestView,
+  view: RequestView,
   image: string,
 ): ImageMatch {
   const { references } = prepared
   if (references.length === 0) return MATCHED
-  return remember(references, subject, image, () =>
-    match(references, image, textsOf(subject, image), budgetOf(prepared, subject)),
+  return remember(references, view, image, () =>
+    match(references, image, textsOf(view, image), budgetOf(prepared, view)),
   )
 }
 
@@ -45,8 +45,8 @@ const MATCHED: ImageMatch = { status: 'ok', matched: true }
 const SPELLINGS = {}
 const DIGESTS = {}
 
-function textsOf(subject: RequestView, image: string): Texts {
-  return remember(SPELLINGS, subject, image, () =>
+function textsOf(view: RequestView, image: string): Texts {
+  return remember(SPELLINGS, view, image, () =>
     image.length > MAX_REFERENCE_CHARS
       ? undefined
       : { all: spellings(image), plain: plainSpellings(image) },
@@ -57,8 +57,8 @@ function textsOf(subject: RequestView, image: string): Texts {
 type Texts = { all: readonly string[]; plain: readonly string[] } | undefined
 
 /** Whether an image is pinned, or why it is no reference. */
-export function hasDigest(subject: RequestView, image: string): boolean | AdmissionError {
-  return remember(DIGESTS, subject, image, () => {
+export function hasDigest(view: RequestView, image: string): boolean | AdmissionError {
+  return remember(DIGESTS, view, image, () => {
     try {
       return parseReference(image).digest !== undefined
     } catch (error) {
@@ -68,12 +68,12 @@ export function hasDigest(subject: RequestView, image: string): boolean | Admiss
   })
 }
 
-function collect(prepared: PreparedPolicy, subject: RequestView): ImagesResult {
-  if (subject.extraction.status === 'error') return subject.extraction
-  const found: Record<string, readonly string[]> = { ...subject.extraction.found.map }
-  const budget = budgetOf(prepared, subject)
+function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
+  if (view.extraction.status === 'error') return view.extraction
+  const found: Record<string, readonly string[]> = { ...view.extraction.found.map }
+  const budget = budgetOf(prepared, view)
   for (const { name, program } of prepared.extractors) {
-    const result = program.evaluate(subject.activation, { budget })
+    const result = program.evaluate(view.activation, { budget })
     if (result.kind === 'error') {
       return { status: 'error', message: `failed to evaluate images.${name}: ${result.message}` }
     }
@@ -85,12 +85,12 @@ function collect(prepared: PreparedPolicy, subject: RequestView): ImagesResult {
   const count = Object.values(found).reduce((sum, images) => sum + images.length, 0)
   return count > MAX_IMAGES
     ? { status: 'error', message: `${count} images, at most ${MAX_IMAGES} may be` }
-    : filter(prepared, subject, found)
+    : filter(prepared, view, found)
 }
 
 function filter(
   prepared: PreparedPolicy,
-  subject: RequestView,
+  view: RequestView,
   found: Record<string, readonly string[]>,
 ): ImagesResult {
   const map: Record<string, string[]> = Object.create(null)
@@ -98,7 +98,7 @@ function filter(
   for (const [name, images] of Object.entries(found)) {
     const kept: string[] = []
     for (const image of images) {
-      const result = matchesImage(prepared, subject, image)
+      const result = matchesImage(prepared, view, image)
       if (result.status === 'error') return result
       if (!result.matched) continue
       kept.push(image)
@@ -149,18 +149,18 @@ function isStrings(value: unknown): value is string[] {
 }
 
 /** Everything that finds and matches the images of one request for one policy draws from one budget. */
-function budgetOf(prepared: PreparedPolicy, subject: RequestView): Budget {
-  return remember(prepared, subject, 'budget', () => ({ limit: CEL_POLICY_COST, spent: 0 }))
+function budgetOf(prepared: PreparedPolicy, view: RequestView): Budget {
+  return remember(prepared, view, 'budget', () => ({ limit: CEL_POLICY_COST, spent: 0 }))
 }
 
 /**
  * Memoizes `make` for the request. Keys are scoped by `owner`, so one key always holds one type.
  */
-export function remember<T>(owner: object, subject: RequestView, key: string, make: () => T): T {
-  let known = subject.memo.get(owner)
+export function remember<T>(owner: object, view: RequestView, key: string, make: () => T): T {
+  let known = view.memo.get(owner)
   if (known === undefined) {
     known = new Map()
-    subject.memo.set(owner, known)
+    view.memo.set(owner, known)
   }
   const found = known.get(key)
   if (found !== undefined || known.has(key)) return found as T

@@ -47,7 +47,7 @@ export type NamespaceState =
 export function viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
   const object = presentObject(request)
   const namespace = before?.namespace ?? { state: initialState(request) }
-  const subject: RequestView = {
+  const view: RequestView = {
     request,
     activation: {
       ...KYVERNO_CONTEXT_VALUES,
@@ -60,17 +60,17 @@ export function viewOf(request: AdmissionRequest, before?: RequestView): Request
     namespace,
     memo: new WeakMap(),
   }
-  const update = updateOf(subject)
-  return update === undefined ? subject : { ...subject, update }
+  const update = updateOf(view)
+  return update === undefined ? view : { ...view, update }
 }
 
-function updateOf(subject: RequestView): Update | undefined {
-  const { request, extraction } = subject
+function updateOf(view: RequestView): Update | undefined {
+  const { request, extraction } = view
   const { operation, object, oldObject } = request
   if (operation !== 'UPDATE' || oldObject === null || extraction.status === 'error')
     return undefined
-  if (object === oldObject) return { images: NO_CHANGE, unchanged: subject }
-  const unchanged = viewOf({ ...request, object: oldObject }, subject)
+  if (object === oldObject) return { images: NO_CHANGE, unchanged: view }
+  const unchanged = viewOf({ ...request, object: oldObject }, view)
   if (unchanged.extraction.status === 'error') return undefined
   const images = imageChange(unchanged.extraction.found.images, extraction.found.images)
   return { images, unchanged }

@@ -1,6 +1,6 @@
 import type { Node } from '../cel/ast.ts'
 import { allChainsOf } from '../cel/chains.ts'
-import { exceptionsByMaker, mayTrustControllers } from '../policy/makers.ts'
+import { exceptionsByCreator, mayTrustControllers } from '../policy/controllers.ts'
 import { selectsObjects } from '../policy/update/affected.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
@@ -57,7 +57,7 @@ function judgesPods({ base, variants }: PolicySource): boolean {
     !matchesWorkload(excludeResourceRules, PODS, ['CREATE']) &&
     !selectsObjects(base) &&
     !mayTrustControllers(base) &&
-    exceptionsByMaker(base).length === 0 &&
+    exceptionsByCreator(base).length === 0 &&
     base.matchConditions.every(({ expression }) =>
       holdsForPods(expression.ast, variants.length > 0),
     )

@@ -1,9 +1,9 @@
-import { isKept } from '../../admission/owner.ts'
+import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest, UserInfo } from '../../admission/types.ts'
 import { podTemplateOf } from '../../image/extract.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
+import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
-import { exceptionsByMaker, mayTrustControllers } from '../../policy/makers.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
@@ -19,16 +19,16 @@ import type { EngineCall } from '../types.ts'
  */
 export async function withoutJudgedPods(
   policies: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   call: EngineCall,
   isolate: Isolate,
   inquiry: Inquiry,
 ): Promise<readonly PreparedPolicy[]> {
-  const { request } = subject
-  if (policies.length === 0 || !isKept(request)) return policies
+  const { request } = view
+  if (policies.length === 0 || !isControllerOwned(request)) return policies
   const judged = await Promise.all(
-    makersOf(request).map((maker) =>
-      judgingPod(podOf(request, maker), subject, call, isolate, inquiry),
+    creatorsOf(request).map((creator) =>
+      judgingPod(podOf(request, creator), view, call, isolate, inquiry),
     ),
   )
   return policies.filter(({ policy }) => !judged.every((keys) => keys.has(policyKey(policy))))
@@ -43,18 +43,16 @@ async function judgingPod(
   inquiry: Inquiry,
 ): Promise<ReadonlySet<string>> {
   if (pod === undefined) return new Set()
-  const subject = viewOf(pod, before)
+  const view = viewOf(pod, before)
   const selected = await select(pod, call)
-  await learnNamespace(selected, subject, inquiry, 'match')
+  await learnNamespace(selected, view, inquiry, 'match')
   const matching = selected.filter((each) => {
-    if (mayTrustControllers(each.policy) || matchConditions(each, subject).status !== 'matched')
+    if (mayTrustControllers(each.policy) || matchConditions(each, view).status !== 'matched')
       return false
-    const names = exceptionsByMaker(each.policy)
+    const names = exceptionsByCreator(each.policy)
       .map(({ name }) => name)
       .filter((name) => call.exceptions?.has(name) ?? true)
-    return (
-      (each.exceptions?.about(subject, options.now(), new Set(names)).status ?? 'none') === 'none'
-    )
+    return (each.exceptions?.about(view, options.now(), new Set(names)).status ?? 'none') === 'none'
   })
   return new Set(matching.map(({ policy }) => policyKey(policy)))
 }
@@ -62,7 +60,7 @@ async function judgingPod(
 const SERVICE_ACCOUNTS = 'system:serviceaccounts'
 
 /** Workload kind → service account of the controller that creates its Pods. */
-const MAKERS: Readonly<Record<string, string>> = {
+const CREATORS: Readonly<Record<string, string>> = {
   CronJob: 'job-controller',
   DaemonSet: 'daemon-set-controller',
   Deployment: 'replicaset-controller',
@@ -76,8 +74,8 @@ const MAKERS: Readonly<Record<string, string>> = {
  * The users that may create a workload's Pods: its controller's service account, or the controller
  * manager itself. Match conditions may treat them differently.
  */
-function makersOf({ kind }: AdmissionRequest): UserInfo[] {
-  const account = Object.hasOwn(MAKERS, kind.kind) ? MAKERS[kind.kind] : 'controller'
+function creatorsOf({ kind }: AdmissionRequest): UserInfo[] {
+  const account = Object.hasOwn(CREATORS, kind.kind) ? CREATORS[kind.kind] : 'controller'
   return [
     {
       username: `system:serviceaccount:kube-system:${account}`,

@@ -14,15 +14,15 @@ import type { EngineCall } from '../types.ts'
  * are ignored: a workload must not restart just because they now exclude it.
  */
 export async function keepDigests(
-  subject: RequestView,
+  view: RequestView,
   call: EngineCall,
   isolate: Isolate,
 ): Promise<JsonPatchOperation[]> {
-  const unpinned = subject.update?.images.unpinned ?? []
+  const unpinned = view.update?.images.unpinned ?? []
   if (unpinned.length === 0) return []
-  const created = viewOf({ ...subject.request, operation: 'CREATE', oldObject: null }, subject)
+  const created = viewOf({ ...view.request, operation: 'CREATE', oldObject: null }, view)
   const wanted = new Set<string>()
-  for (const each of [subject, created]) {
+  for (const each of [view, created]) {
     const policies = await ofAllWebhooks(each.request, call, isolate)
     for (const image of policies.flatMap((policy) => imagesToPin(policy, each))) wanted.add(image)
   }
@@ -32,13 +32,13 @@ export async function keepDigests(
 }
 
 /** True for an UPDATE in which no policy of the cluster finds a new image. */
-export async function isAtRest(
-  subject: RequestView,
+export async function addsNoImage(
+  view: RequestView,
   call: EngineCall,
   isolate: Isolate,
 ): Promise<boolean> {
-  if (subject.update === undefined) return false
-  return !(await bringsImages(await ofAllWebhooks(subject.request, call, isolate), subject))
+  if (view.update === undefined) return false
+  return !(await bringsImages(await ofAllWebhooks(view.request, call, isolate), view))
 }
 
 /**

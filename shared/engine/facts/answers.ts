@@ -32,7 +32,7 @@ export class Answers {
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
   readonly #found = new Map<string, Promise<Verification | AttestationVerification>>()
-  readonly #remembered = new Set<unknown>()
+  readonly #cached = new Set<unknown>()
   #cacheHits = 0
   #isInDoubt = false
   #context: ContextSession | undefined
@@ -58,8 +58,8 @@ export class Answers {
   }
 
   /** True for a verdict that came from the cache. */
-  isRemembered(settled: unknown): boolean {
-    return this.#remembered.has(settled)
+  isCached(settled: unknown): boolean {
+    return this.#cached.has(settled)
   }
 
   /** The manifest descriptor of an image string, resolved once per request with the logins of the policy. Throws AdmissionError. */
@@ -85,9 +85,9 @@ export class Answers {
             return ledger.rare?.settleContext(question, this.#noted(await this.#answer(question)))
           case 'tag':
             return ledger.rare?.settleTag(question, this.#noted(await this.#tag(question)))
-          case 'material': {
+          case 'inputs': {
             const { hashOfTexts } = await import('./resolve-attestor.ts')
-            return ledger.settleMaterial(question.texts, await hashOfTexts(question.texts))
+            return ledger.settleInputs(question.texts, await hashOfTexts(question.texts))
           }
           default: {
             const settled = await this.#verify(question)
@@ -145,7 +145,7 @@ export class Answers {
         : verifier.recallAttestation(reference, attestation, attestor, cluster)
     if (known !== undefined) {
       this.#cacheHits++
-      this.#remembered.add(known)
+      this.#cached.add(known)
       return known
     }
     const resolved = await this.resolve(image, policy)
@@ -196,7 +196,7 @@ export class Answers {
     call,
   }: Question & { kind: 'context' }): Promise<JsonValue | AdmissionError> {
     try {
-      return await (await this.#surroundings()).answer(call, policy.namespace)
+      return await (await this.#contextSession()).answer(call, policy.namespace)
     } catch (thrown) {
       return toAdmissionError(thrown, call.name)
     }
@@ -205,7 +205,7 @@ export class Answers {
   /** A namespace of the cluster, for policies that read it. */
   async namespace(name: string): Promise<NamespaceState> {
     try {
-      const object = await (await this.#surroundings()).namespace(name)
+      const object = await (await this.#contextSession()).namespace(name)
       return { status: 'known', object }
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'reading the namespace')
@@ -217,7 +217,7 @@ export class Answers {
     }
   }
 
-  async #surroundings(): Promise<ContextSession> {
+  async #contextSession(): Promise<ContextSession> {
     const { context, cluster, signal, now } = this.#options
     const [{ ContextSession }, ports] = await Promise.all([
       import('../../cluster/session.ts'),
@@ -232,13 +232,13 @@ export class Answers {
     return isTagOf(question, this)
   }
 
-  async #attestorOf({ policy, attestor: name, material }: Asked): Promise<Attestor> {
+  async #attestorOf({ policy, attestor: name, inputs }: Asked): Promise<Attestor> {
     const known = policy.attestors.find((attestor) => attestor.name === name)
     if (known === undefined) throw new TypeError(`policy ${policy.name} has no attestor ${name}`)
     if (known.kind !== 'unresolved') return known
-    if (material === undefined) throw new TypeError(`attestor ${name} without its texts`)
+    if (inputs === undefined) throw new TypeError(`attestor ${name} without its texts`)
     const { resolved } = await import('./resolve-attestor.ts')
-    return resolved(policy, known, material, this.#options.resolved)
+    return resolved(policy, known, inputs, this.#options.resolved)
   }
 
   async #live(): Promise<Live> {

@@ -6,11 +6,11 @@ import { type Inconclusive, unread } from './inconclusive.ts'
 import type { Asked, Settled } from './settled.ts'
 
 /** The attestor of a call, with its inputs if expressions compute them. */
-export type Who = Pick<Asked, 'attestor' | 'material'>
+export type CallAttestor = Pick<Asked, 'attestor' | 'inputs'>
 /** The policy, image and attestation of a call. */
-export type About = Omit<Asked, keyof Who>
+export type CallTarget = Omit<Asked, keyof CallAttestor>
 /** The state of one question; `too many` is past `MAX_HOST_CALLS`. */
-export type Found = Settled | 'pending' | 'too many'
+export type AnswerState = Settled | 'pending' | 'too many'
 
 /** A host answer that becomes a CEL error. */
 export function failure(message: string): HostAnswer {
@@ -26,12 +26,12 @@ export function uncovered(image: string): string {
 }
 
 /** True for a signature or attestation that was verified, live or by the seal. */
-export function isGood(found: Found): boolean {
+export function isGood(found: AnswerState): boolean {
   return typeof found === 'object' && (found.status === 'verified' || found.status === 'sealed')
 }
 
 /** True where only the seal may answer and it has no such fact. */
-export function isUncovered(found: Found): boolean {
+export function isUncovered(found: AnswerState): boolean {
   return typeof found === 'object' && found.status === 'uncovered'
 }
 
@@ -39,7 +39,10 @@ export function isUncovered(found: Found): boolean {
  * The error for the first attestor whose computed key or certificate is invalid. That is a fault of
  * the policy, not a missing signature.
  */
-export function unusableOf(who: readonly Who[], found: readonly Found[]): HostAnswer | undefined {
+export function unusableOf(
+  who: readonly CallAttestor[],
+  found: readonly AnswerState[],
+): HostAnswer | undefined {
   for (const [index, settled] of found.entries()) {
     if (typeof settled !== 'object' || settled.status !== 'unusable') continue
     return failure(`attestor ${who[index]?.attestor} cannot be used: ${settled.error.message}`)
@@ -48,10 +51,10 @@ export function unusableOf(who: readonly Who[], found: readonly Found[]): HostAn
 }
 
 /** The inconclusive verifications of a call. */
-export function unknownOf(
-  { image, attestation }: About,
-  who: readonly Who[],
-  found: readonly Found[],
+export function inconclusiveOf(
+  { image, attestation }: CallTarget,
+  who: readonly CallAttestor[],
+  found: readonly AnswerState[],
 ): Inconclusive[] {
   return found.flatMap((settled, index) => {
     if (typeof settled !== 'object' || settled.status !== 'inconclusive') return []
@@ -92,8 +95,8 @@ export function attestorOf(
 }
 
 /** The map key of a question. */
-export function keyOf({ policy, image, attestor, attestation, material }: Asked): string {
-  const whose = material === undefined ? attestor : [attestor, material.hash]
+export function keyOf({ policy, image, attestor, attestation, inputs }: Asked): string {
+  const whose = inputs === undefined ? attestor : [attestor, inputs.hash]
   return JSON.stringify([policy.hash, image, whose, attestation ?? null])
 }
 

@@ -20,15 +20,16 @@ export function unread(
 }
 
 /** Inconclusive checks for a message: the first few, each once, with their faults. */
-export function describe(unknown: readonly Inconclusive[]): string {
-  const told = new Set(
+export function describeInconclusive(unknown: readonly Inconclusive[]): string {
+  const lines = new Set(
     unknown.map(({ image, attestor, attestation, error }) => {
       const what = attestation === undefined ? '' : `attestation ${attestation}, `
       return `image ${image}, ${what}attestor ${attestor}: ${error.message}`
     }),
   )
-  const shown = [...told].slice(0, MAX_DESCRIBED)
-  return [...shown, ...(told.size > shown.length ? [`${told.size - shown.length} more`] : [])].join(
-    '; ',
-  )
+  const shown = [...lines].slice(0, MAX_DESCRIBED)
+  return [
+    ...shown,
+    ...(lines.size > shown.length ? [`${lines.size - shown.length} more`] : []),
+  ].join('; ')
 }

@@ -44,8 +44,8 @@ export class Inquiry {
   }
 
   /** True for a verdict that came from the cache. */
-  isRemembered(settled: unknown): boolean {
-    return this.#answers?.isRemembered(settled) ?? false
+  isCached(settled: unknown): boolean {
+    return this.#answers?.isCached(settled) ?? false
   }
 
   /** The manifest descriptor of an image string, resolved once per request with the logins of the policy. Throws AdmissionError. */

@@ -4,22 +4,22 @@ import { MAX_HOST_CALLS } from '../../limits.ts'
 import type { FactSet } from '../../outcome/facts.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import {
-  type About,
+  type AnswerState,
   type AttestorArgument,
   attestorsOf,
-  type Found,
+  type CallAttestor,
+  type CallTarget,
   failure,
+  inconclusiveOf,
   isGood,
   isUncovered,
   keyOf,
   passKey,
   TOO_MANY,
   uncovered,
-  unknownOf,
   unusableOf,
-  type Who,
 } from './call-parts.ts'
-import { describe } from './inconclusive.ts'
+import { describeInconclusive } from './inconclusive.ts'
 import type { RareCalls } from './rare-calls.ts'
 import {
   type Asked,
@@ -45,7 +45,7 @@ export interface LedgerOptions {
 export class CallLedger {
   readonly #settled = new SettledCalls()
   /** By the JSON of their texts. */
-  readonly #materials = new Map<string, AttestorInputs>()
+  readonly #inputs = new Map<string, AttestorInputs>()
   readonly #pending = new Map<string, Question>()
   readonly #attempted = new Set<string>()
   readonly #verified = new Set<string>()
@@ -86,8 +86,8 @@ export class CallLedger {
     return true
   }
 
-  settleMaterial(texts: readonly string[], hash: string): void {
-    this.#materials.set(JSON.stringify(texts), { texts, hash })
+  settleInputs(texts: readonly string[], hash: string): void {
+    this.#inputs.set(JSON.stringify(texts), { texts, hash })
   }
 
   settle(asked: Asked, result: Exclude<Settled, { status: 'sealed' | 'uncovered' }>): void {
@@ -122,7 +122,12 @@ export class CallLedger {
     return this.#countFor(call.name, { policy, image }, attestors, pass)
   }
 
-  #countFor(name: string, about: About, attestors: JsonValue | undefined, pass: Pass): HostAnswer {
+  #countFor(
+    name: string,
+    about: CallTarget,
+    attestors: JsonValue | undefined,
+    pass: Pass,
+  ): HostAnswer {
     const { policy, image, attestation } = about
     const named = attestorsOf(policy, attestors)
     if (named === undefined) return failure(`${name}: the attestors are not a list of attestors`)
@@ -141,23 +146,24 @@ export class CallLedger {
     const count = found.filter(isGood).length
     const isLenient = policy.moreNeverHurts
     if (found.some(isUncovered) && !isLenient) return failure(uncovered(image))
-    const unknown = unknownOf(about, who, found)
+    const unknown = inconclusiveOf(about, who, found)
     if (unknown.length === 0) return { kind: 'value', value: count }
-    if (count === 0 || !isLenient) return failure(`could not verify ${describe(unknown)}`)
+    if (count === 0 || !isLenient)
+      return failure(`could not verify ${describeInconclusive(unknown)}`)
     pass.seen.push(...unknown)
     return { kind: 'value', value: pass.bound === 'low' ? count : count + unknown.length }
   }
 
   /** Hashing an attestor's inputs is asynchronous, so it is a question like any other. */
-  #identify({ attestor, texts }: AttestorArgument): Who | 'pending' | 'too many' {
+  #identify({ attestor, texts }: AttestorArgument): CallAttestor | 'pending' | 'too many' {
     if (texts === undefined) return { attestor }
     const json = JSON.stringify(texts)
-    const material = this.#materials.get(json)
-    if (material === undefined) return this.#ask(`material|${json}`, { kind: 'material', texts })
-    return { attestor, material }
+    const inputs = this.#inputs.get(json)
+    if (inputs === undefined) return this.#ask(`inputs|${json}`, { kind: 'inputs', texts })
+    return { attestor, inputs }
   }
 
-  #lookUp(asked: Asked): Found {
+  #lookUp(asked: Asked): AnswerState {
     const known = this.#settled.get(asked)
     if (known !== undefined) return known
     const sealed = this.#sealed(asked)
@@ -174,14 +180,14 @@ export class CallLedger {
     )
   }
 
-  #sealed({ policy, image, attestor, attestation, material }: Asked): Settled | undefined {
+  #sealed({ policy, image, attestor, attestation, inputs }: Asked): Settled | undefined {
     const fact = this.#facts.find({
       policyHash: policy.hash,
       function: attestation === undefined ? 'verifyImageSignatures' : 'verifyAttestationSignatures',
       image,
       attestor,
       attestation,
-      material: material?.hash,
+      inputsHash: inputs?.hash,
     })
     if (fact === undefined) {
       return this.#options.isSealed(image) ? { status: 'uncovered' } : undefined
@@ -205,7 +211,7 @@ export class CallLedger {
    * Notes evidence for `required`: real successes only, whatever the pass's bound, and never
    * withdrawn.
    */
-  #record(image: string, found: readonly Found[]): void {
+  #record(image: string, found: readonly AnswerState[]): void {
     if (found.length === 0) return
     this.#attempted.add(image)
     if (found.some(isGood)) this.#verified.add(image)
@@ -216,11 +222,11 @@ export function newPass(bound: Bound): Pass {
   return { bound, seen: [], asked: new Map() }
 }
 
-function noteAsked(pass: Pass, image: string, attestation: string, who: readonly Who[]) {
+function noteAsked(pass: Pass, image: string, attestation: string, who: readonly CallAttestor[]) {
   const key = passKey(image, attestation)
-  const all = pass.asked.get(key) ?? new Map<string, Who>()
+  const all = pass.asked.get(key) ?? new Map<string, CallAttestor>()
   for (const each of who) {
-    all.set(JSON.stringify([each.attestor, each.material?.hash ?? null]), each)
+    all.set(JSON.stringify([each.attestor, each.inputs?.hash ?? null]), each)
   }
   pass.asked.set(key, all)
 }

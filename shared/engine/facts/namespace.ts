@@ -10,11 +10,11 @@ import type { Inquiry } from './inquiry.ts'
  */
 export async function learnNamespace(
   policies: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   inquiry: Inquiry,
   when: 'match' | 'evaluation',
 ): Promise<void> {
-  const { request, namespace } = subject
+  const { request, namespace } = view
   if (namespace.state.status !== 'unasked') return
   if (!policies.some((prepared) => needs(prepared, request, when))) return
   namespace.state = await inquiry.namespace(request.namespace ?? '')

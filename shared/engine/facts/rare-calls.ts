@@ -6,19 +6,19 @@ import { TAG_CALL } from '../../policy/image-library.ts'
 import { type CompiledPolicy, draftOf } from '../../policy/types.ts'
 import type { Attestation } from '../../signature/types.ts'
 import {
-  type About,
+  type AnswerState,
   attestorOf,
-  type Found,
+  type CallTarget,
   failure,
+  inconclusiveOf,
   isGood,
   keyOf,
   passKey,
   TOO_MANY,
   uncovered,
-  unknownOf,
   unusableOf,
 } from './call-parts.ts'
-import { describe, unread } from './inconclusive.ts'
+import { describeInconclusive, unread } from './inconclusive.ts'
 import { readPayload } from './payload.ts'
 import type { Asked, Settled } from './settled.ts'
 import type { Pass, Question } from './types.ts'
@@ -32,8 +32,13 @@ export type TaggedImage = Pick<Question & { kind: 'tag' }, 'policy' | 'image'>
 export interface LedgerCore {
   facts: FactSet
   isSealed: (image: string) => boolean
-  countFor(name: string, about: About, attestors: JsonValue | undefined, pass: Pass): HostAnswer
-  lookUp(asked: Asked): Found
+  countFor(
+    name: string,
+    about: CallTarget,
+    attestors: JsonValue | undefined,
+    pass: Pass,
+  ): HostAnswer
+  lookUp(asked: Asked): AnswerState
   ask(key: string, question: Question): 'pending' | 'too many'
 }
 
@@ -137,8 +142,8 @@ export class RareCalls {
     if (found.includes('pending')) return { kind: 'pending' }
     const unusable = unusableOf(asked, found)
     if (unusable !== undefined) return unusable
-    const unknown = [...unknownOf(about, asked, found), ...pass.seen]
-    if (unknown.length > 0) return failure(`could not verify ${describe(unknown)}`)
+    const unknown = [...inconclusiveOf(about, asked, found), ...pass.seen]
+    if (unknown.length > 0) return failure(`could not verify ${describeInconclusive(unknown)}`)
     const first = found.findIndex(isGood)
     const [who, good] = [asked[first], found[first]]
     if (who === undefined || typeof good !== 'object') return unverified(attestation)
@@ -152,7 +157,7 @@ export class RareCalls {
   ): HostAnswer {
     const key = keyOf(asked)
     if ('unread' in good && good.unread !== undefined) {
-      return failure(`could not verify ${describe([unread(asked, good.unread)])}`)
+      return failure(`could not verify ${describeInconclusive([unread(asked, good.unread)])}`)
     }
     if ('payload' in good && !this.#payloads.has(key)) {
       this.#payloads.set(key, readPayload(good.payload.bytes, attestation.name))

@@ -17,13 +17,13 @@ export async function hashOfTexts(texts: readonly string[]): Promise<string> {
 export async function resolved(
   { hash }: CompiledPolicy,
   { name, draft, expressions }: UnresolvedAttestor,
-  material: AttestorInputs,
+  inputs: AttestorInputs,
   cache: Cache<Attestor>,
 ): Promise<Attestor> {
-  const id = JSON.stringify([hash, name, material.hash])
+  const id = JSON.stringify([hash, name, inputs.hash])
   const known = cache.get(id, 0)
   if (known !== undefined) return known
-  const texts = expressions.map(({ at }, index) => ({ at, text: material.texts[index] ?? '' }))
+  const texts = expressions.map(({ at }, index) => ({ at, text: inputs.texts[index] ?? '' }))
   const attestor = await resolveAttestor(draft, texts)
   cache.set(id, attestor, Number.POSITIVE_INFINITY)
   return attestor

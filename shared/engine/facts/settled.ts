@@ -30,7 +30,7 @@ export interface Asked {
   image: string
   attestor: string
   /** Present if and only if the attestor has expressions. */
-  material?: AttestorInputs
+  inputs?: AttestorInputs
   attestation?: string
 }
 
@@ -75,18 +75,18 @@ export class SettledCalls {
   }
 }
 
-function keyOf({ attestor, attestation, material }: Asked): string {
+function keyOf({ attestor, attestation, inputs }: Asked): string {
   // The bare name is a safe key unless it could be taken for the JSON below.
-  if (attestation === undefined && material === undefined && !attestor.startsWith('[')) {
+  if (attestation === undefined && inputs === undefined && !attestor.startsWith('[')) {
     return attestor
   }
-  return JSON.stringify([attestor, attestation ?? null, material?.hash ?? null])
+  return JSON.stringify([attestor, attestation ?? null, inputs?.hash ?? null])
 }
 
 function compare({ attestors, attestations }: CompiledPolicy, a: Asked, b: Asked): number {
   const place = (list: readonly { name: string }[], wanted: string | undefined) =>
     list.findIndex(({ name }) => name === wanted)
-  const [left, right] = [a.material?.hash ?? '', b.material?.hash ?? '']
+  const [left, right] = [a.inputs?.hash ?? '', b.inputs?.hash ?? '']
   return (
     place(attestations, a.attestation) - place(attestations, b.attestation) ||
     place(attestors, a.attestor) - place(attestors, b.attestor) ||

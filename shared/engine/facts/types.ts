@@ -4,7 +4,7 @@ import type { ContextPorts } from '../../cluster/types.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { RegistryClient } from '../../registry/types.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
-import type { Who } from './call-parts.ts'
+import type { CallAttestor } from './call-parts.ts'
 import type { Inconclusive } from './inconclusive.ts'
 import type { Asked } from './settled.ts'
 
@@ -38,7 +38,7 @@ export type Question =
   | { kind: 'data'; policy: CompiledPolicy; image: string }
   | { kind: 'tag'; policy: CompiledPolicy; image: string }
   | { kind: 'context'; policy: CompiledPolicy; call: HostCall }
-  | { kind: 'material'; texts: readonly string[] }
+  | { kind: 'inputs'; texts: readonly string[] }
 
 /** Whether signatures that could not be checked are left out of a count, or counted as if they were good. */
 export type Bound = 'low' | 'high'
@@ -49,5 +49,5 @@ export interface Pass {
   /** The inconclusive verifications that this pass counted according to its bound. */
   seen: Inconclusive[]
   /** Attestors asked so far, by image and attestation, in their order: only what they attest may be extracted. */
-  asked: Map<string, Map<string, Who>>
+  asked: Map<string, Map<string, CallAttestor>>
 }

@@ -28,14 +28,14 @@ export interface HandOver {
    * The outcomes annotation by `recordKey`; empty until `withRecords` reads it. Used for messages
    * only, never for a verdict.
    */
-  told: ReadonlyMap<string, OutcomeRecord>
+  records: ReadonlyMap<string, OutcomeRecord>
 }
 
-const NOTHING_TOLD: HandOver['told'] = new Map()
+const NO_RECORDS: HandOver['records'] = new Map()
 
 /** A hand-over that proves nothing. Always a new object, so that requests share no facts. */
 export function emptyHandOver(use: SealUse): HandOver {
-  return { facts: new FactSet(), use, told: NOTHING_TOLD }
+  return { facts: new FactSet(), use, records: NO_RECORDS }
 }
 
 /** Opens the seal of a request's object. A seal that does not open proves nothing; that is not an error. */
@@ -61,7 +61,7 @@ export async function openHandOver(
       ...(outcomes.record !== undefined && { record: outcomes.record }),
       ...(outcomes.silent && { silent: outcomes.silent }),
     },
-    told: NOTHING_TOLD,
+    records: NO_RECORDS,
   }
 }
 
@@ -71,7 +71,9 @@ export async function openHandOver(
  */
 export function lastingHandOver(handOver: HandOver, now: number, lifetimeMs: number): HandOver {
   const left = (handOver.seal?.expiresAt ?? now) - now
-  return left >= lifetimeMs / 2 ? handOver : { ...emptyHandOver(handOver.use), told: handOver.told }
+  return left >= lifetimeMs / 2
+    ? handOver
+    : { ...emptyHandOver(handOver.use), records: handOver.records }
 }
 
 /**

@@ -7,14 +7,14 @@ import type { HandOver } from './open.ts'
  * Adds the outcomes annotation to the hand-over if the seal holds its hash. Validate needs it only
  * to explain a failure.
  */
-export async function withTold(
+export async function withRecords(
   handOver: HandOver,
   { object }: AdmissionRequest,
 ): Promise<HandOver> {
   const text = annotationOf(object, OUTCOMES_ANNOTATION)
   const hash = handOver.seal?.record
   const isOurs = text !== undefined && hash !== undefined && hash === (await recordHash(text))
-  return isOurs ? { ...handOver, told: readOutcomes(text) } : handOver
+  return isOurs ? { ...handOver, records: readOutcomes(text) } : handOver
 }
 
 /**
@@ -26,5 +26,5 @@ export async function withEarlierWebhooks(
   request: AdmissionRequest,
 ): Promise<HandOver> {
   const isOld = handOver.seal?.text === annotationOf(request.oldObject, SEAL_ANNOTATION)
-  return isOld ? handOver : withTold(handOver, request)
+  return isOld ? handOver : withRecords(handOver, request)
 }

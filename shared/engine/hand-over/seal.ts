@@ -55,20 +55,20 @@ export async function sealFindings(
   const { keyRing, handOver, ledger } = options
   const others = ofOthers(handOver, findings)
   // A policy that failed open was not evaluated, so there is nothing to record.
-  const told = findings.filter((finding) => !finding.failedOpen)
-  const records = new Map(handOver.told)
+  const reported = findings.filter((finding) => !finding.failedOpen)
+  const records = new Map(handOver.records)
   for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
-  if (told.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
-  for (const finding of told)
+  if (reported.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
+  for (const finding of reported)
     records.set(recordKey(finding.prepared.policy, options.policies), record(finding))
   const outcomes = formatOutcomes(records)
-  const evaluated = told.filter((finding) => !finding.exempt)
+  const evaluated = reported.filter((finding) => !finding.exempt)
   // A webhook that names its policies may be followed by others, which keep its records only if a
   // seal vouches for them.
   const isAlone =
     call.policies.length === 0 &&
     evaluated.length === 0 &&
-    handOver.told.size === 0 &&
+    handOver.records.size === 0 &&
     isEmpty(others)
   if (isAlone || keyRing === undefined) return { annotations: { outcomes } }
   const context = sealContext(request, call.cluster)
@@ -183,12 +183,12 @@ function factAbout(policy: CompiledPolicy, image: string, digest: string) {
 
 /** Undefined if it was not verified, or if it is uncertain which payload the attestation has. */
 function factOf(
-  { policy, image, attestor, attestation, material }: Asked,
+  { policy, image, attestor, attestation, inputs }: Asked,
   digest: string,
   settled: Settled,
 ): Fact | undefined {
   if (settled.status !== 'verified' && settled.status !== 'sealed') return undefined
-  const whose = { attestor, ...(material && { material: material.hash }) }
+  const whose = { attestor, ...(inputs && { inputsHash: inputs.hash }) }
   const about = { ...factAbout(policy, image, digest), ...whose }
   if (attestation === undefined) return { ...about, function: 'verifyImageSignatures' }
   if ('unread' in settled) return undefined

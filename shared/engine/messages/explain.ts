@@ -1,11 +1,11 @@
-import { isKept } from '../../admission/owner.ts'
+import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { publicFault, toAdmissionError } from '../../errors.ts'
 import { annotationOf, OUTCOMES_ANNOTATION } from '../../outcome/annotation.ts'
 import type { Finding } from '../evaluation.ts'
 import type { Inquiry } from '../facts/inquiry.ts'
 import type { HandOver } from '../hand-over/open.ts'
-import { withTold } from '../hand-over/record.ts'
+import { withRecords } from '../hand-over/record.ts'
 import { recordKey } from '../hand-over/record-key.ts'
 import type { EngineOptions } from '../isolate.ts'
 import type { PinningFailure } from '../pinning.ts'
@@ -28,13 +28,13 @@ export function withPinningFailures(
  * Words an outage as the first call that met it did, so that reinvocation changes nothing and the
  * API server merges the warnings into one.
  */
-export function inFirstWords(
-  { seal, told }: HandOver,
+export function withFirstOutageMessage(
+  { seal, records }: HandOver,
   findings: readonly Finding[],
   options: EngineOptions,
 ): Finding[] {
   return findings.map((finding) => {
-    const record = told.get(recordKey(finding.prepared.policy, options.policies))
+    const record = records.get(recordKey(finding.prepared.policy, options.policies))
     if (finding.status !== 'error' || record?.status !== 'error') return finding
     const isSame = seal?.silent?.some(
       ([host]) => finding.message.includes(host) && record.message.includes(host),
@@ -61,29 +61,31 @@ export async function explain(
   known: Circumstances,
 ): Promise<Finding[]> {
   const { request, options } = known
-  const handOver = await withTold(known.handOver, request)
+  const handOver = await withRecords(known.handOver, request)
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
     : undefined
   return Promise.all(
-    inFirstWords(handOver, findings, options).map((finding): Finding | Promise<Finding> => {
-      if (!isForWantOfMutate(finding)) return finding
-      const { status, message } =
-        handOver.told.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
-      if ((status === 'fail' || status === 'error') && message)
-        return { ...finding, status, message, reasons: [] }
-      if (finding.isUnpinned) return whyUnpinned(finding, known)
-      if (unsealed === undefined) return finding
-      return {
-        ...finding,
-        status: 'error',
-        message: unsealed,
-      }
-    }),
+    withFirstOutageMessage(handOver, findings, options).map(
+      (finding): Finding | Promise<Finding> => {
+        if (!lacksHandOver(finding)) return finding
+        const { status, message } =
+          handOver.records.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
+        if ((status === 'fail' || status === 'error') && message)
+          return { ...finding, status, message, reasons: [] }
+        if (finding.isUnpinned) return whyUnpinned(finding, known)
+        if (unsealed === undefined) return finding
+        return {
+          ...finding,
+          status: 'error',
+          message: unsealed,
+        }
+      },
+    ),
   )
 }
 
-function isForWantOfMutate({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
+function lacksHandOver({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
   if (status !== 'fail' && status !== 'error') return false
   return (
     Boolean(isUnpinned || isMissing) || learned.some((each) => each.settled.status === 'uncovered')
@@ -121,7 +123,7 @@ async function whyUnpinned(
     prepared: { policy },
   } = finding
   if (image === undefined || !policy.mutateDigest) return finding
-  if (isKept(request)) {
+  if (isControllerOwned(request)) {
     return {
       ...finding,
       message: `${message}: what a controller owns is not pinned, its owner has to name the digest`,

@@ -22,7 +22,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       message,
       auditAnnotations,
       ...(failedOpen && { failedOpen }),
-      ...(finding.standing && { standing: true as const }),
+      ...(finding.preexisting && { preexisting: true as const }),
       ...(finding.exceptions && { exempted: exemptedText(finding, finding.exceptions) }),
       ...(status === 'fail' || status === 'error' ? { images: failedImages(finding) } : {}),
     }
@@ -84,13 +84,13 @@ export function unpinnedWarnings(
  * truncated. Audit-only policies give none.
  */
 export function warningsOf(findings: readonly Finding[]): string[] {
-  const told = findings.filter(({ status, prepared }) => {
+  const failures = findings.filter(({ status, prepared }) => {
     return (
       (status === 'fail' || status === 'error') &&
       prepared.policy.validationActions.some((name) => name !== 'Audit')
     )
   })
-  const texts = told.flatMap(({ message, reasons }) =>
+  const texts = failures.flatMap(({ message, reasons }) =>
     reasons
       .filter(({ reason }) => !message.includes(reason))
       .map(

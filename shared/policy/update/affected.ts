@@ -22,24 +22,24 @@ interface Reads {
 }
 
 /** False for an UPDATE that changes nothing the policy reads, which then needs no evaluation. */
-export function isAffected(prepared: PreparedPolicy, subject: RequestView): boolean {
-  return changesVerdict(prepared, subject) || changes(readsOf(prepared).matching, subject)
+export function isAffected(prepared: PreparedPolicy, view: RequestView): boolean {
+  return changesVerdict(prepared, view) || changes(readsOf(prepared).matching, view)
 }
 
 /**
  * False if the policy must give the old and the new object the same verdict, whatever registries
  * answer.
  */
-export function changesVerdict(prepared: PreparedPolicy, subject: RequestView): boolean {
-  const [before, after] = [subject.update?.unchanged.extraction, subject.extraction]
+export function changesVerdict(prepared: PreparedPolicy, view: RequestView): boolean {
+  const [before, after] = [view.update?.unchanged.extraction, view.extraction]
   if (before?.status !== 'ok' || after.status !== 'ok') return true
   if (JSON.stringify(before.found.map) !== JSON.stringify(after.found.map)) return true
-  return changesExtracted(prepared, subject) || changes(readsOf(prepared).judging, subject)
+  return changesExtracted(prepared, view) || changes(readsOf(prepared).judging, view)
 }
 
 /** False where the policy's own extractors read nothing that an UPDATE changes. */
-export function changesExtracted(prepared: PreparedPolicy, subject: RequestView): boolean {
-  return changes(readsOf(prepared).extracting, subject)
+export function changesExtracted(prepared: PreparedPolicy, view: RequestView): boolean {
+  return changes(readsOf(prepared).extracting, view)
 }
 
 function changes(paths: readonly Path[], { request }: RequestView): boolean {

@@ -9,38 +9,35 @@ import type { RequestView } from '../request-view.ts'
  */
 export async function bringsImages(
   policies: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
 ): Promise<boolean> {
-  const { update } = subject
+  const { update } = view
   if (update === undefined || update.images.added.size > 0) return true
-  if (policies.some((prepared) => extracted(prepared, subject)?.size)) return true
-  const failing = policies.filter((prepared) => extracted(prepared, subject) === undefined)
+  if (policies.some((prepared) => extracted(prepared, view)?.size)) return true
+  const failing = policies.filter((prepared) => extracted(prepared, view) === undefined)
   if (failing.length === 0) return false
   // A failing extractor may hide any image, but not a new one if the fields it reads are unchanged.
   const { changesExtracted } = await import('./affected.ts')
-  return failing.some((prepared) => changesExtracted(prepared, subject))
+  return failing.some((prepared) => changesExtracted(prepared, view))
 }
 
 /** True for an image that was not there before the request. */
-export function isNewImage(prepared: PreparedPolicy, subject: RequestView, image: string): boolean {
-  const { update } = subject
+export function isNewImage(prepared: PreparedPolicy, view: RequestView, image: string): boolean {
+  const { update } = view
   if (update === undefined || update.images.added.has(image)) return true
-  return extracted(prepared, subject)?.has(image) ?? true
+  return extracted(prepared, view)?.has(image) ?? true
 }
 
 const NONE: ReadonlySet<string> = new Set()
 
 /** What the policy's own extractors find and did not find before; undefined where they fail. */
-function extracted(
-  prepared: PreparedPolicy,
-  subject: RequestView,
-): ReadonlySet<string> | undefined {
+function extracted(prepared: PreparedPolicy, view: RequestView): ReadonlySet<string> | undefined {
   const { extractors } = prepared
   if (extractors.length === 0) return NONE
-  return remember(prepared, subject, 'new images', () => {
-    const found = imagesOf(prepared, subject)
+  return remember(prepared, view, 'new images', () => {
+    const found = imagesOf(prepared, view)
     if (found.status === 'error') return undefined
-    const before = subject.update && imagesOf(prepared, subject.update.unchanged)
+    const before = view.update && imagesOf(prepared, view.update.unchanged)
     const known = before?.status === 'ok' ? before.map : {}
     return new Set(
       extractors.flatMap(({ name }) => addedTo(known[name] ?? [], found.map[name] ?? [])),

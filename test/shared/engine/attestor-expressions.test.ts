@@ -479,7 +479,7 @@ describe('certificates, roots and subjects that expressions give', () => {
 })
 
 /**
- * As chainsaw standard/notary-configmap-cert has it (specs/image-validating-policy.md 8.1): the certificates of a notary attestor are in a
+ * As in Kyverno's chainsaw test standard/notary-configmap-cert: the certificates of a notary attestor are in a
  * ConfigMap that a variable gets. Upstream's image and certificate are replaced by some made here.
  */
 describe('the certificates of a notary attestor in a ConfigMap', () => {

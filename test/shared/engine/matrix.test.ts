@@ -14,7 +14,7 @@ import {
   type World,
 } from '#test/fakes/world.ts'
 
-/** Every kind of request through the door, both phases (image-validating-policy.md 3.12). */
+/** Every kind of request through the door, both phases. */
 
 let world: World
 let signed: PushedImage

@@ -57,8 +57,8 @@ describe('the body of a seal', () => {
 
   test('names an attestor with the hash of its texts where it has some, and each once', () => {
     const [one, other] = ['1'.repeat(64), '2'.repeat(64)]
-    const facts = [SIGNED, { ...SIGNED, material: one }, { ...SIGNED, material: other }]
-    expect(jsonOf(...facts, { ...ATTESTED, material: one })).toMatchObject({
+    const facts = [SIGNED, { ...SIGNED, inputsHash: one }, { ...SIGNED, inputsHash: other }]
+    expect(jsonOf(...facts, { ...ATTESTED, inputsHash: one })).toMatchObject({
       attestors: ['key', ['key', one], ['key', other]],
       facts: [
         [0, 0, 0, 0],
@@ -80,13 +80,13 @@ describe('the body of a seal', () => {
         name: fc.string(),
         digest,
         attestor: fc.string(),
-        material: fc.option(fc.string(), { nil: undefined }),
+        inputsHash: fc.option(fc.string(), { nil: undefined }),
         attested: fc.option(fc.record({ attestation: fc.string(), blob: digest, size: fc.nat() }), {
           nil: undefined,
         }),
       })
-      .map(({ name, attested, material, ...parts }): Fact => {
-        const rest = { ...parts, ...(material === undefined ? {} : { material }) }
+      .map(({ name, attested, inputsHash, ...parts }): Fact => {
+        const rest = { ...parts, ...(inputsHash === undefined ? {} : { inputsHash }) }
         const image = `${name.replaceAll('@', '')}@${rest.digest}`
         if (attested === undefined) return { ...rest, image, function: 'verifyImageSignatures' }
         const { attestation, blob, size } = attested

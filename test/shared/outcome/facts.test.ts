@@ -60,16 +60,16 @@ describe('FactSet', () => {
   })
 
   test.each([
-    { name: 'its texts', material: 'hash of the texts', known: true },
-    { name: 'other texts', material: 'hash of others', known: false },
-    { name: 'none', material: undefined, known: false },
-  ])('knows a fact about an attestor with texts by $name: $known', ({ material, known }) => {
-    const fact: Fact = { ...FACT, material: 'hash of the texts' }
+    { name: 'its texts', inputsHash: 'hash of the texts', known: true },
+    { name: 'other texts', inputsHash: 'hash of others', known: false },
+    { name: 'none', inputsHash: undefined, known: false },
+  ])('knows a fact about an attestor with texts by $name: $known', ({ inputsHash, known }) => {
+    const fact: Fact = { ...FACT, inputsHash: 'hash of the texts' }
     const facts = FactSet.of({ policies: [], facts: [fact] })
-    const found = facts.find({ ...FACT, material })
+    const found = facts.find({ ...FACT, inputsHash })
     expect(found).toEqual(known ? fact : undefined)
     const plain = FactSet.of({ policies: [], facts: [FACT] })
-    expect(plain.find({ ...FACT, material })).toEqual(material === undefined ? FACT : undefined)
+    expect(plain.find({ ...FACT, inputsHash })).toEqual(inputsHash === undefined ? FACT : undefined)
   })
 
   test.each([

@@ -14,7 +14,7 @@ const NAMESPACED = {
   metadata: { name: 'must-sign', namespace: 'shop' },
 }
 
-describe('every function of the libraries (image-validating-policy.md 2.7)', () => {
+describe('every function of the libraries', () => {
   test.each([
     'image.GetMetadata("a").digest == ""',
     'image.getMetadata("a").digest == ""',

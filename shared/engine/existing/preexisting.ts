@@ -12,11 +12,11 @@ import { requireEvidence } from '../required.ts'
 /**
  * The ledger is the request's own, so that the old and the new object are judged by the same facts.
  */
-export interface StandingOptions {
+export interface PreexistingOptions {
   ledger: CallLedger
   inquiry: Inquiry
   now: () => number
-  counting: ReadonlySet<string> | undefined
+  enabled: ReadonlySet<string> | undefined
 }
 
 /**
@@ -24,15 +24,15 @@ export interface StandingOptions {
  * labelling it or removing a finalizer did not cause them. If an outage prevents judging the old
  * object, the update is excused only when no answer could have changed the verdict.
  */
-export async function markStanding(
+export async function markPreexisting(
   findings: readonly Finding[],
-  subject: RequestView,
-  options: StandingOptions,
+  view: RequestView,
+  options: PreexistingOptions,
 ): Promise<Finding[]> {
-  if (subject.update === undefined) return [...findings]
-  const { unchanged } = subject.update
+  if (view.update === undefined) return [...findings]
+  const { unchanged } = view.update
   const bad = findings.filter(
-    (each) => isBad(each) && !mayBringUnlisted(each.prepared, subject, unchanged),
+    (each) => isBad(each) && !mayBringUnlisted(each.prepared, view, unchanged),
   )
   const before = await judgeBefore(
     bad.map(({ prepared }) => prepared),
@@ -41,17 +41,17 @@ export async function markStanding(
   )
   return findings.map((finding) => {
     const old = before.get(finding.prepared)
-    const isStanding =
-      bad.includes(finding) && old !== undefined && stands(old, finding, subject, options)
-    return isStanding ? { ...finding, standing: true } : finding
+    const isPreexisting =
+      bad.includes(finding) && old !== undefined && failedBefore(old, finding, view, options)
+    return isPreexisting ? { ...finding, preexisting: true } : finding
   })
 }
 
-function stands(
+function failedBefore(
   old: Finding,
   found: Finding,
-  subject: RequestView,
-  { inquiry: { isInDoubt }, ledger }: StandingOptions,
+  view: RequestView,
+  { inquiry: { isInDoubt }, ledger }: PreexistingOptions,
 ): boolean {
   // A failure that names an image means missing evidence. That is a known breach only if
   // verification was attempted and conclusive.
@@ -61,19 +61,21 @@ function stands(
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInDoubt) return true
   // Without the namespace it is unknown whether the policy even matched the old object.
-  return subject.namespace.state.status !== 'unknown' && !changesVerdict(found.prepared, subject)
+  return view.namespace.state.status !== 'unknown' && !changesVerdict(found.prepared, view)
 }
 
 /** The findings for the old object; none for policies that did not match it. */
 async function judgeBefore(
   policies: readonly PreparedPolicy[],
   unchanged: RequestView,
-  { ledger, inquiry, now, counting }: StandingOptions,
+  { ledger, inquiry, now, enabled }: PreexistingOptions,
 ): Promise<Map<PreparedPolicy, Finding>> {
   const created = viewOf({ ...unchanged.request, operation: 'CREATE', oldObject: null }, unchanged)
   const applied = policies
     .filter(({ policy }) => matchesObject(policy.matchConstraints.objectSelector, created.request))
-    .map((each) => applyConditions([each], askedOf(each, created, unchanged), now, counting))
+    .map((each) =>
+      applyConditions([each], viewForConditions(each, created, unchanged), now, enabled),
+    )
   const evaluated = await evaluateAll(
     applied.flatMap((each) => each.policies),
     unchanged,
@@ -89,7 +91,7 @@ async function judgeBefore(
  * conditions often skip what an update leaves alone. Conditions that need `oldObject` get a no-op
  * update instead.
  */
-function askedOf(
+function viewForConditions(
   prepared: PreparedPolicy,
   created: RequestView,
   unchanged: RequestView,

@@ -12,13 +12,13 @@ import type { EngineCall } from './types.ts'
  */
 export async function applyPolicies(
   selected: readonly PreparedPolicy[],
-  subject: RequestView,
+  view: RequestView,
   call: EngineCall,
   { options }: Isolate,
   inquiry: Inquiry,
 ): Promise<Applied> {
-  await learnNamespace(selected, subject, inquiry, 'match')
-  const applied = applyConditions(selected, subject, options.now, call.exceptions)
-  await learnNamespace(applied.policies, subject, inquiry, 'evaluation')
+  await learnNamespace(selected, view, inquiry, 'match')
+  const applied = applyConditions(selected, view, options.now, call.exceptions)
+  await learnNamespace(applied.policies, view, inquiry, 'evaluation')
   return applied
 }

@@ -43,7 +43,7 @@ function toCheck({ asked, settled }: Learned, inquiry: Inquiry): AppliedCheck {
     from:
       status === 'sealed' || status === 'uncovered'
         ? 'sealed'
-        : inquiry.isRemembered(settled)
+        : inquiry.isCached(settled)
           ? 'cached'
           : 'live',
   }

@@ -29,15 +29,15 @@ export function mayTrustControllers(policy: CompiledPolicy): boolean {
     JSON.stringify(policy.matchConstraints.objectSelector ?? {}),
     ...all.map(({ expression }) => expression.source),
   ]
-  return readsMaker(judging) || texts.some((text) => ADDED_LABELS.test(text))
+  return readsCreator(judging) || texts.some((text) => ADDED_LABELS.test(text))
 }
 
 /** The exceptions whose conditions read an object's creator or owner. */
-export function exceptionsByMaker({ exceptions }: CompiledPolicy): CompiledException[] {
-  return exceptions.filter(({ matchConditions }) => readsMaker(matchConditions))
+export function exceptionsByCreator({ exceptions }: CompiledPolicy): CompiledException[] {
+  return exceptions.filter(({ matchConditions }) => readsCreator(matchConditions))
 }
 
-function readsMaker(expressions: Expressions): boolean {
+function readsCreator(expressions: Expressions): boolean {
   return expressions.some(
     ({ expression: { ast, source } }) =>
       source.includes('ownerReferences') ||
