@@ -1,42 +1,7 @@
 import type { AdmissionStatus, Decision } from '../admission/types.ts'
-import {
-  MAX_AUDIT_VALUE_CHARS,
-  MAX_CAUSE_CHARS,
-  MAX_LISTED_FAULTS,
-  MAX_MESSAGE_CHARS,
-  MAX_RECORDED_CHARS,
-} from '../limits.ts'
-import type { OutcomeStatus } from '../outcome/types.ts'
+import { MAX_AUDIT_VALUE_CHARS, MAX_RECORDED_CHARS } from '../limits.ts'
+import { denialStatus, type PolicyResult, resultKey, sentence, truncate } from './denial-message.ts'
 import { type CompiledPolicy, compareTexts, type ValidationAction } from './types.ts'
-
-/** An image that failed a policy. */
-export interface FailedImage {
-  image: string
-  /** Its attestors' reasons; empty if the policy's message says it all. */
-  reason: string
-}
-
-/** What one policy found for one request. */
-export interface PolicyResult {
-  /** The name used in messages. */
-  policy: string
-  /** `namespace/name` of a namespaced policy; defaults to the name. */
-  key?: string
-  validationActions: readonly ValidationAction[]
-  status: OutcomeStatus
-  /** `success`, or why not. */
-  message: string
-  /** The policy's own audit annotations. */
-  auditAnnotations?: Readonly<Record<string, string>>
-  /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
-  failedOpen?: true
-  /** The object already failed before this update, so the update is not denied. */
-  preexisting?: true
-  /** Describes what exceptions exempted. */
-  exempted?: string
-  /** Where the policy failed: the images, as far as they are known. */
-  images?: readonly FailedImage[]
-}
 
 /** The parts of a Decision that follow from what the policies found. */
 export interface Ruling {
@@ -62,7 +27,7 @@ export const AUDIT_ANNOTATIONS = 'image-policy-annotations'
  * as a failure. Messages are ordered by policy key.
  */
 export function decide(results: readonly PolicyResult[]): Ruling {
-  const ordered = [...results].sort((a, b) => compareTexts(keyOf(a), keyOf(b)))
+  const ordered = [...results].sort((a, b) => compareTexts(resultKey(a), resultKey(b)))
   const denials = ordered.filter(isDenied)
   // Every failure that is admitted leaves an audit annotation, even if it also warns.
   const findings = ordered.filter(
@@ -119,7 +84,7 @@ export function admitInAuditMode<D extends Decision>(
     allowed: true,
     warnings: [warning, ...decision.warnings],
     auditAnnotations: { ...decision.auditAnnotations, ...auditEntry(AUDIT_MODE, warning) },
-    record: { ...decision.record, wouldDeny: cut(message, MAX_RECORDED_CHARS) },
+    record: { ...decision.record, wouldDeny: truncate(message, MAX_RECORDED_CHARS) },
     ...(status && { audited: status }),
   }
 }
@@ -132,10 +97,6 @@ export function failsOpen(policy: Pick<CompiledPolicy, 'failurePolicy'>): boolea
   return policy.failurePolicy === 'Ignore'
 }
 
-function keyOf({ key, policy }: PolicyResult): string {
-  return key ?? policy
-}
-
 function isAgainst(result: PolicyResult, action: ValidationAction): boolean {
   const isBad = result.status === 'fail' || result.status === 'error'
   return isBad && result.validationActions.includes(action)
@@ -144,41 +105,6 @@ function isAgainst(result: PolicyResult, action: ValidationAction): boolean {
 function isDenied(result: PolicyResult): boolean {
   return isAgainst(result, 'Deny') && result.preexisting === undefined
 }
-
-/** `Policy <name> failed: <message>`, `Policy <name> error: <message>`. */
-function sentence(result: PolicyResult): string {
-  if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
-  const verb = result.status === 'error' ? 'error' : 'failed'
-  const since = result.preexisting ? ' (no better before this update)' : ''
-  return `Policy ${result.policy} ${verb}: ${result.message}${since}`
-}
-
-function denialStatus(denials: readonly PolicyResult[]): AdmissionStatus {
-  return {
-    status: 'Failure',
-    code: 403,
-    reason: 'Forbidden',
-    message: cut(denials.map(sentence).join('; '), MAX_MESSAGE_CHARS),
-    details: {
-      causes: denials.slice(0, MAX_LISTED_FAULTS).flatMap(causesOf).slice(0, MAX_LISTED_FAULTS),
-    },
-  }
-}
-
-/** One for each image that the policy is known to have failed for, else one for the policy. */
-function causesOf(denial: PolicyResult): Causes {
-  const reason = denial.status === 'error' ? 'ImageVerificationError' : 'ImageVerificationFailed'
-  const text = sentence(denial)
-  const field = keyOf(denial)
-  const images = (denial.images ?? []).map(({ image, reason: why }) => ({
-    reason,
-    field: `${field}[${image}]`,
-    message: cut(why === '' ? text : `${text} (${why})`, MAX_CAUSE_CHARS),
-  }))
-  return images.length > 0 ? images : [{ reason, field, message: cut(text, MAX_CAUSE_CHARS) }]
-}
-
-type Causes = NonNullable<AdmissionStatus['details']>['causes']
 
 /**
  * The policies' own annotations as JSON. Those that do not fit are dropped whole, so that it stays
@@ -190,7 +116,7 @@ function ownAnnotations(results: readonly PolicyResult[]): string {
   for (const result of results) {
     const { auditAnnotations } = result
     if (auditAnnotations === undefined || Object.keys(auditAnnotations).length === 0) continue
-    const key = keyOf(result)
+    const key = resultKey(result)
     const next = JSON.stringify({ ...shown, [key]: auditAnnotations })
     if (next.length > MAX_AUDIT_VALUE_CHARS) continue
     shown[key] = auditAnnotations
@@ -200,9 +126,5 @@ function ownAnnotations(results: readonly PolicyResult[]): string {
 }
 
 function auditEntry(key: string, value: string): Record<string, string> {
-  return value === '' ? {} : { [key]: cut(value, MAX_AUDIT_VALUE_CHARS) }
-}
-
-function cut(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most - 1)}…`
+  return value === '' ? {} : { [key]: truncate(value, MAX_AUDIT_VALUE_CHARS) }
 }

@@ -1,6 +1,6 @@
 import { pinnedDigest } from '../../image/pin.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits.ts'
-import type { FailedImage, PolicyResult } from '../../policy/decide.ts'
+import { type FailedImage, type PolicyResult, truncate } from '../../policy/denial-message.ts'
 import { policyKey } from '../../policy/types.ts'
 import type { Finding } from '../evaluation.ts'
 import type { Inquiry } from '../facts/inquiry.ts'
@@ -144,5 +144,5 @@ function omitted(name: string, count: number): Record<string, number> {
 }
 
 function cut(text: string): string {
-  return text.length <= MAX_RECORDED_CHARS ? text : `${text.slice(0, MAX_RECORDED_CHARS - 1)}…`
+  return truncate(text, MAX_RECORDED_CHARS)
 }

@@ -4,7 +4,8 @@ import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { admitInAuditMode, decide, type PolicyResult } from '#shared/policy/decide.ts'
+import { admitInAuditMode, decide } from '#shared/policy/decide.ts'
+import type { PolicyResult } from '#shared/policy/denial-message.ts'
 
 const CALL = { cluster: 'prod', phase: 'validate', scope: 'ivpol', policies: [] } as const
 

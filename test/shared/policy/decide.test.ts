@@ -6,7 +6,8 @@ import {
   MAX_LISTED_FAULTS,
   MAX_MESSAGE_CHARS,
 } from '#shared/limits.ts'
-import { decide, failsOpen, type PolicyResult } from '#shared/policy/decide.ts'
+import { decide, failsOpen } from '#shared/policy/decide.ts'
+import type { PolicyResult } from '#shared/policy/denial-message.ts'
 import type { ValidationAction } from '#shared/policy/types.ts'
 
 function result(changes: Partial<PolicyResult> = {}): PolicyResult {

@@ -1,0 +1,79 @@
+import type { AdmissionStatus } from '../admission/types.ts'
+import { MAX_CAUSE_CHARS, MAX_LISTED_FAULTS, MAX_MESSAGE_CHARS } from '../limits.ts'
+import type { OutcomeStatus } from '../outcome/types.ts'
+import type { ValidationAction } from './types.ts'
+
+/** An image that failed a policy. */
+export interface FailedImage {
+  image: string
+  /** Its attestors' reasons; empty if the policy's message says it all. */
+  reason: string
+}
+
+/** What one policy found for one request. */
+export interface PolicyResult {
+  /** The name used in messages. */
+  policy: string
+  /** `namespace/name` of a namespaced policy; defaults to the name. */
+  key?: string
+  validationActions: readonly ValidationAction[]
+  status: OutcomeStatus
+  /** `success`, or why not. */
+  message: string
+  /** The policy's own audit annotations. */
+  auditAnnotations?: Readonly<Record<string, string>>
+  /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
+  failedOpen?: true
+  /** The object already failed before this update, so the update is not denied. */
+  preexisting?: true
+  /** Describes what exceptions exempted. */
+  exempted?: string
+  /** Where the policy failed: the images, as far as they are known. */
+  images?: readonly FailedImage[]
+}
+
+/** `Policy <name> failed: <message>`, `Policy <name> error: <message>`. */
+export function sentence(result: PolicyResult): string {
+  if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
+  const verb = result.status === 'error' ? 'error' : 'failed'
+  const since = result.preexisting ? ' (no better before this update)' : ''
+  return `Policy ${result.policy} ${verb}: ${result.message}${since}`
+}
+
+/** The status that `kubectl` shows: one sentence per denying policy, and a cause per image. */
+export function denialStatus(denials: readonly PolicyResult[]): AdmissionStatus {
+  return {
+    status: 'Failure',
+    code: 403,
+    reason: 'Forbidden',
+    message: truncate(denials.map(sentence).join('; '), MAX_MESSAGE_CHARS),
+    details: {
+      causes: denials.slice(0, MAX_LISTED_FAULTS).flatMap(causesOf).slice(0, MAX_LISTED_FAULTS),
+    },
+  }
+}
+
+/** One for each image that the policy is known to have failed for, else one for the policy. */
+function causesOf(denial: PolicyResult): Causes {
+  const reason = denial.status === 'error' ? 'ImageVerificationError' : 'ImageVerificationFailed'
+  const text = sentence(denial)
+  const field = resultKey(denial)
+  const images = (denial.images ?? []).map(({ image, reason: why }) => ({
+    reason,
+    field: `${field}[${image}]`,
+    message: truncate(why === '' ? text : `${text} (${why})`, MAX_CAUSE_CHARS),
+  }))
+  return images.length > 0 ? images : [{ reason, field, message: truncate(text, MAX_CAUSE_CHARS) }]
+}
+
+type Causes = NonNullable<AdmissionStatus['details']>['causes']
+
+/** The key that results are ordered and reported by. */
+export function resultKey({ key, policy }: PolicyResult): string {
+  return key ?? policy
+}
+
+/** The text in at most `most` characters, ending in `…` if it was longer. */
+export function truncate(text: string, most: number): string {
+  return text.length <= most ? text : `${text.slice(0, most - 1)}…`
+}
