@@ -1,4 +1,3 @@
-import { existsSync, type FSWatcher, readdirSync, statSync, watch } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
 import { Hono } from 'hono/tiny'
@@ -27,6 +26,7 @@ import { faultList, printError } from '../common/output.ts'
 import { hashOf } from '../common/token.ts'
 import { type DevIdentity, devIdentity } from './identity.ts'
 import { devLog } from './log.ts'
+import { watchFiles } from './watch.ts'
 
 interface DevOptions {
   config: string
@@ -37,8 +37,6 @@ interface DevOptions {
 
 /** Host names of the local machine, including the one that its containers use. */
 const HOSTS = ['localhost', '127.0.0.1', '::1', 'host.docker.internal']
-/** Debounce interval, milliseconds: editors save a file in several steps. */
-const SETTLE_MS = 100
 const SEAL_SECRET = 'COUNTERSIGN_DEV_SEAL'
 
 /** `countersign dev`: both functions over TLS on this machine, with the policies as they are on disk. */
@@ -145,55 +143,6 @@ async function forDevelopment(config: Config, token: string): Promise<Config> {
   // Serve the policies being edited on disk, not those of a policy bundle.
   const { policyBundle: _, ...rest } = config
   return { ...rest, clusters, outcomes: { ...config.outcomes, key } }
-}
-
-/**
- * Calls `changed`, never concurrently, when one of these files or a policy changes. Returns a
- * function that stops watching.
- */
-function watchFiles(
-  files: readonly string[],
-  policies: string,
-  changed: () => Promise<void>,
-): () => void {
-  let timer: NodeJS.Timeout | undefined
-  let running = Promise.resolve()
-  let watchers: FSWatcher[] = []
-  // Folders are watched, each by itself: editors replace files instead of writing into them, which Node's recursive
-  // watch on Linux sees only once. New folders get their watch with the change that made them.
-  const rewatch = () => {
-    for (const watcher of watchers) watcher.close()
-    watchers = [
-      ...files
-        .filter(isFolderThere)
-        .map((name) =>
-          watch(path.dirname(name), (_, file) => file === path.basename(name) && soon()),
-        ),
-      ...foldersOf(policies).map((folder) => watch(folder, soon)),
-    ]
-  }
-  const soon = () => {
-    clearTimeout(timer)
-    timer = setTimeout(() => {
-      running = running.then(rewatch).then(changed)
-    }, SETTLE_MS)
-  }
-  rewatch()
-  return () => {
-    clearTimeout(timer)
-    for (const watcher of watchers) watcher.close()
-  }
-}
-
-const isFolderThere = (file: string) => existsSync(path.dirname(file))
-
-/** A folder and all its subfolders; for a file or a missing path, its parent folder. */
-function foldersOf(where: string): string[] {
-  if (!statSync(where, { throwIfNoEntry: false })?.isDirectory()) return [path.dirname(where)]
-  const below = readdirSync(where, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map((entry) => path.join(entry.parentPath, entry.name))
-  return [where, ...below]
 }
 
 function introduction(

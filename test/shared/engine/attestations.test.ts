@@ -1,14 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type PushedReferrer, pushReferrer } from '#functions/local/publish/push.ts'
 import {
   type Attested,
-  attest,
   attestationLayer,
   bundleReferrer,
   envelopeBundle,
-  pushAttestationTag,
-  signImage,
-} from '#functions/local/publish/sign.ts'
+} from '#functions/local/publish/formats.ts'
+import { type PushedReferrer, pushReferrer } from '#functions/local/publish/push.ts'
+import { attest, pushAttestationTag, signImage } from '#functions/local/publish/sign.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { Engine } from '#shared/engine/types.ts'

@@ -1,17 +1,15 @@
 import type { KeyObject } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { witnessed } from '#functions/local/publish/evidence.ts'
-import { pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
 import {
-  attest,
   bundleReferrer,
   dsseBundle,
   envelopeBundle,
-  pushSignatureTag,
   type SignedImage,
-  signImage,
   tagLayer,
-} from '#functions/local/publish/sign.ts'
+} from '#functions/local/publish/formats.ts'
+import { pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
+import { attest, pushSignatureTag, signImage } from '#functions/local/publish/sign.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { signWith, spkiOf } from '#functions/local/sigstore/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'

@@ -1,12 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { keylessSigner } from '#functions/local/publish/evidence.ts'
+import { bundleReferrer, type SignedImage, tagLayer } from '#functions/local/publish/formats.ts'
 import { pushReferrer } from '#functions/local/publish/push.ts'
-import {
-  bundleReferrer,
-  pushSignatureTag,
-  type SignedImage,
-  tagLayer,
-} from '#functions/local/publish/sign.ts'
+import { pushSignatureTag } from '#functions/local/publish/sign.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { createKeylessAttestor } from '#shared/signature/sigstore/attestor.ts'
 import { SIGN_PREDICATE } from '#shared/signature/statement.ts'

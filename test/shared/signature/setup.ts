@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import type { SignedImage } from '#functions/local/publish/formats.ts'
 import { pushImage } from '#functions/local/publish/image.ts'
 import type { PushTarget } from '#functions/local/publish/push.ts'
-import type { SignedImage } from '#functions/local/publish/sign.ts'
 import {
   type LocalRegistry,
   type LocalRegistryOptions,

@@ -1,16 +1,14 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { pushMultiArchImage } from '#functions/local/publish/image.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
 import {
   bundleReferrer,
   dsseBundle,
   messageBundle,
-  pushSignatureTag,
-  type SignatureLayout,
   type SignedImage,
-  signImage,
   tagLayer,
-} from '#functions/local/publish/sign.ts'
+} from '#functions/local/publish/formats.ts'
+import { pushMultiArchImage } from '#functions/local/publish/image.ts'
+import { pushReferrer } from '#functions/local/publish/push.ts'
+import { pushSignatureTag, type SignatureLayout, signImage } from '#functions/local/publish/sign.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'

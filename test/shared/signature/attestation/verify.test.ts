@@ -1,16 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { keylessSigner } from '#functions/local/publish/evidence.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
 import {
   type Attested,
-  attest,
   attestationLayer,
   bundleReferrer,
   envelopeBundle,
-  pushAttestationTag,
   type SignedImage,
-  signImage,
-} from '#functions/local/publish/sign.ts'
+} from '#functions/local/publish/formats.ts'
+import { pushReferrer } from '#functions/local/publish/push.ts'
+import { attest, pushAttestationTag, signImage } from '#functions/local/publish/sign.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'

@@ -1,6 +1,16 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
+  bundleReferrer,
+  dsseBundle,
+  envelopeBundle,
+  messageBundle,
+  oci11Referrer,
+  type SignedImage,
+  signStatement,
+  tagLayer,
+} from '#functions/local/publish/formats.ts'
+import {
   OCI_INDEX,
   OCI_MANIFEST,
   type PushedReferrer,
@@ -8,17 +18,7 @@ import {
   pushManifest,
   pushReferrer,
 } from '#functions/local/publish/push.ts'
-import {
-  bundleReferrer,
-  dsseBundle,
-  envelopeBundle,
-  messageBundle,
-  oci11Referrer,
-  type SignedImage,
-  signImage,
-  signStatement,
-  tagLayer,
-} from '#functions/local/publish/sign.ts'
+import { signImage } from '#functions/local/publish/sign.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'

@@ -1,18 +1,17 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
+  type SignedImage,
+  simpleSigningPayload,
+  tagLayer,
+} from '#functions/local/publish/formats.ts'
+import {
   OCI_INDEX,
   OCI_MANIFEST,
   type PushedLayer,
   pushBlob,
   pushManifest,
 } from '#functions/local/publish/push.ts'
-import {
-  pushSignatureTag,
-  type SignedImage,
-  signImage,
-  simpleSigningPayload,
-  tagLayer,
-} from '#functions/local/publish/sign.ts'
+import { pushSignatureTag, signImage } from '#functions/local/publish/sign.ts'
 import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
 import {
   SIGNATURE_ANNOTATION,

@@ -1,17 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { certified, keylessSigner, pemOf, witnessed } from '#functions/local/publish/evidence.ts'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
 import {
-  attest,
   bundleReferrer,
   dsseBundle,
   messageBundle,
   oci11Referrer,
-  type SignatureLayout,
-  signImage,
   tagLayer,
-} from '#functions/local/publish/sign.ts'
+} from '#functions/local/publish/formats.ts'
+import { pushImage } from '#functions/local/publish/image.ts'
+import { pushReferrer } from '#functions/local/publish/push.ts'
+import { attest, type SignatureLayout, signImage } from '#functions/local/publish/sign.ts'
 import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
 import { MAX_SIGNATURE_LAYERS, MAX_SIGNATURE_READS } from '#shared/limits.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
