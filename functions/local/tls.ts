@@ -2,6 +2,7 @@ import { isIPv4, isIPv6 } from 'node:net'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
 import * as der from './der.ts'
 import { toPem } from './pem.ts'
+import { commonName, ECDSA_SHA256, extension } from './x509.ts'
 
 /** A certificate authority and one server certificate under it, all PEM. */
 export interface DevCertificates {
@@ -20,7 +21,6 @@ const BACKDATE_MS = DAY_MS
 const VALID_MS = 365 * DAY_MS
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
-const ECDSA_WITH_SHA256 = der.sequence(der.oid('1.2.840.10045.4.3.2'))
 const CA_NAME = 'Countersign development CA'
 
 /**
@@ -79,7 +79,7 @@ async function certificate(options: {
   const tbs = der.sequence(
     version3,
     der.integer(serial),
-    ECDSA_WITH_SHA256,
+    ECDSA_SHA256,
     commonName(CA_NAME),
     der.sequence(...options.validity.map(der.time)),
     commonName(options.subject),
@@ -89,11 +89,7 @@ async function certificate(options: {
   // `concat` copies into an ArrayBuffer, which is what WebCrypto takes.
   const raw = new Uint8Array(await crypto.subtle.sign(ALGORITHM, options.issuerKey, concat(tbs)))
   const signature = der.sequence(der.integer(raw.subarray(0, 32)), der.integer(raw.subarray(32)))
-  return der.sequence(tbs, ECDSA_WITH_SHA256, der.bits(signature))
-}
-
-function commonName(text: string): Uint8Array {
-  return der.sequence(der.set(der.sequence(der.oid('2.5.4.3'), der.utf8String(text))))
+  return der.sequence(tbs, ECDSA_SHA256, der.bits(signature))
 }
 
 function caExtensions(id: Uint8Array): Uint8Array[] {
@@ -121,10 +117,6 @@ function serverExtensions(
     extension('2.5.29.14', der.octets(id)),
     extension('2.5.29.35', der.sequence(der.contextPrimitive(0, issuer))),
   ]
-}
-
-function extension(id: string, value: Uint8Array, critical = false): Uint8Array {
-  return der.sequence(der.oid(id), ...(critical ? [der.boolean(true)] : []), der.octets(value))
 }
 
 /** iPAddress `[7]` for an address, dNSName `[2]` for everything else. */

@@ -1,4 +1,5 @@
 import { createECDH, type KeyObject } from 'node:crypto'
+import { integer, sequence } from '../der.ts'
 
 interface Curve {
   /** OpenSSL's name. */
@@ -54,7 +55,7 @@ export function ecdsaSign(key: KeyObject, digest: Uint8Array): Buffer {
     const r = point.x % n
     const k = toBigInt(nonce.getPrivateKey())
     const s = mod(inverse(k, n) * (e + r * toBigInt(Buffer.from(d ?? '', 'base64url'))), n)
-    if (r !== 0n && s !== 0n) return sequence(derInteger(r), derInteger(s))
+    if (r !== 0n && s !== 0n) return Buffer.from(sequence(derInteger(r, n), derInteger(s, n)))
   }
 }
 
@@ -144,17 +145,8 @@ function toHex(value: bigint, modulus: bigint): string {
   return value.toString(16).padStart(2 * bytes, '0')
 }
 
-function derInteger(value: bigint): Buffer {
-  const hex = value.toString(16)
-  const bytes = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex')
-  const content = (bytes[0] ?? 0) >= 0x80 ? Buffer.concat([Buffer.from([0]), bytes]) : bytes
-  return Buffer.concat([Buffer.from([0x02, content.length]), content])
-}
-
-function sequence(...parts: readonly Buffer[]): Buffer {
-  const content = Buffer.concat(parts)
-  const length = content.length < 0x80 ? [content.length] : [0x81, content.length]
-  return Buffer.concat([Buffer.from([0x30, ...length]), content])
+function derInteger(value: bigint, modulus: bigint): Uint8Array {
+  return integer(Buffer.from(toHex(value, modulus), 'hex'))
 }
 
 /** r and s of a DER signature whose lengths are below 256. Throws on anything else. */

@@ -1,5 +1,6 @@
 import * as der from '#functions/local/der.ts'
 import { concat, utf8 } from '#shared/bytes.ts'
+import { commonName, ECDSA_SHA256, extension } from '../x509.ts'
 import { digestOf, type Pair, signWith, spkiOf, uint } from './keys.ts'
 
 /** Certificates of a local Sigstore: the authorities' own, and those of signers as Fulcio issues them. */
@@ -10,17 +11,10 @@ const USAGES = {
   timeStamping: '1.3.6.1.5.5.7.3.8',
 }
 
-export const ECDSA_SHA256 = der.sequence(der.oid('1.2.840.10045.4.3.2'))
 export const SHA256 = der.sequence(der.oid('2.16.840.1.101.3.4.2.1'))
 
 /** A distinguished name with this common name; empty without one. */
-export const nameOf = (text: string) =>
-  der.sequence(
-    ...(text === '' ? [] : [der.set(der.sequence(der.oid('2.5.4.3'), der.utf8String(text)))]),
-  )
-
-const extension = (oid: string, value: Uint8Array, critical = false) =>
-  der.sequence(der.oid(oid), ...(critical ? [der.boolean(true)] : []), der.octets(value))
+export const nameOf = (text: string) => (text === '' ? der.sequence() : commonName(text))
 
 /** The value of an extended key usage. */
 export const usageOf = (...names: readonly (keyof typeof USAGES)[]) =>

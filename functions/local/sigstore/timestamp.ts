@@ -1,6 +1,7 @@
 import * as der from '#functions/local/der.ts'
 import { utf8 } from '#shared/bytes.ts'
-import { ECDSA_SHA256, nameOf, SHA256 } from './certificate.ts'
+import { ECDSA_SHA256 } from '../x509.ts'
+import { nameOf, SHA256 } from './certificate.ts'
 import { digestOf, type Pair, signWith } from './keys.ts'
 
 /** A timestamp authority's key, with the issuer and serial number of its certificate. */
