@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { AdmissionError } from '#shared/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '../common/io.ts'
-import { formatOption, print } from '../common/output.ts'
+import { count, formatOption, print } from '../common/output.ts'
 import { admissionData, scenarioText, type TextOptions } from './report.ts'
 import { type Played, play, type Scenario } from './scenario.ts'
 import { SCENARIOS } from './scenarios/all.ts'
@@ -84,13 +84,13 @@ function summaryText(io: Io, played: readonly Played[], ms: number): string {
   const seconds = (ms / 1000).toFixed(1)
   const verdict =
     wrong.length === 0
-      ? green(`${counted(played.length)} in ${seconds} s, every verdict is the right one.`)
-      : red(`${wrong.length} of ${counted(played.length)} came out wrong: ${wrong.join(', ')}`)
+      ? green(
+          `${count(played.length, 'scenario')} in ${seconds} s, every verdict is the right one.`,
+        )
+      : red(
+          `${wrong.length} of ${count(played.length, 'scenario')} came out wrong: ${wrong.join(', ')}`,
+        )
   return `${bold(verdict)}\n${NEXT}`
-}
-
-function counted(scenarios: number): string {
-  return scenarios === 1 ? '1 scenario' : `${scenarios} scenarios`
 }
 
 function demoData(played: readonly Played[], ms: number): object {

@@ -1,6 +1,7 @@
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
+import { count } from '../common/output.ts'
 import { type Diagnostic, type LintResult, lintFiles } from './diagnostics.ts'
 import { toSarif } from './sarif.ts'
 import { withStatus } from './status.ts'
@@ -82,10 +83,6 @@ function lines(io: Io, diagnostics: readonly Diagnostic[], result: LintResult): 
   const { files, policies } = summaryOf(result)
   const looked = `${count(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
   return `${texts.join('')}${looked}: ${verdict}, ${count(diagnostics.length - errors, 'warning')}\n`
-}
-
-function count(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? '' : 's'}`
 }
 
 const HELP = `

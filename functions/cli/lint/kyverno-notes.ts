@@ -1,5 +1,5 @@
 import type { TextFile } from '#functions/disk/read.ts'
-import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import {
   objectsOf,
   placeOf,
@@ -68,11 +68,6 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   },
 ]
 
-const IMAGE_POLICIES: readonly unknown[] = [
-  'ImageValidatingPolicy',
-  'NamespacedImageValidatingPolicy',
-]
-
 /** Warnings about fields that Kyverno does not enforce, and about its deprecated API version. */
 export function kyvernoNotes(files: readonly TextFile[]): PolicyFault[] {
   return files.flatMap(({ file, text }) =>
@@ -107,7 +102,7 @@ function notesOf({ value, path }: SourceObject): { at: Path; message: string }[]
 
 function fieldsOf(kind: unknown): readonly UnenforcedField[] {
   if (kind === 'PolicyException') return EXCEPTION_FIELDS
-  return IMAGE_POLICIES.includes(kind) ? POLICY_FIELDS : []
+  return typeof kind === 'string' && isPolicyKind(kind) ? POLICY_FIELDS : []
 }
 
 /** The non-empty values at a path that may contain wildcards. */

@@ -1,11 +1,9 @@
 import type { TextFile } from '#functions/disk/read.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
-import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
 import { Faults, isRecord, own } from '#shared/policy/document/shape.ts'
-
-const KINDS: readonly unknown[] = ['ImageValidatingPolicy', 'NamespacedImageValidatingPolicy']
 
 /**
  * The image policies in these files as the API server would store them: with the CRD's defaults and
@@ -17,7 +15,8 @@ export function withStatus(files: readonly TextFile[]): object[] {
     readDocuments(text).documents.flatMap((document) =>
       objectsOf(document, new Faults()).flatMap(({ value }) => {
         const isPolicy = String(own(value, 'apiVersion')).startsWith(`${POLICY_GROUP}/`)
-        if (!isPolicy || !KINDS.includes(own(value, 'kind'))) return []
+        const kind = own(value, 'kind')
+        if (!isPolicy || typeof kind !== 'string' || !isPolicyKind(kind)) return []
         // The document is JSON. The round trip drops the int/double distinction, which YAML output
         // does not need.
         const policy = JSON.parse(stringifyJson(value as JsonValue)) as Record<string, unknown>

@@ -1,3 +1,4 @@
+import { isRecord, own } from '#shared/policy/document/shape.ts'
 import { EVENT_STATUSES, type PolicyEvent } from '#shared/report/event.ts'
 
 type Guard = (value: unknown) => boolean
@@ -19,8 +20,8 @@ const list =
 const record =
   (fields: Readonly<Record<string, Guard>>): Guard =>
   (value) =>
-    isObject(value) && Object.entries(fields).every(([name, check]) => check(own(value, name)))
-const texts: Guard = (value) => isObject(value) && Object.values(value).every(text)
+    isRecord(value) && Object.entries(fields).every(([name, check]) => check(own(value, name)))
+const texts: Guard = (value) => isRecord(value) && Object.values(value).every(text)
 
 const EVENT: Guard = record({
   event: oneOf('policy'),
@@ -63,12 +64,4 @@ const EVENT: Guard = record({
 /** Checks the presence and type of every member of a PolicyEvent. */
 export function isEvent(value: unknown): value is PolicyEvent {
   return EVENT(value)
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
-function own(value: Record<string, unknown>, name: string): unknown {
-  return Object.hasOwn(value, name) ? value[name] : undefined
 }

@@ -1,5 +1,5 @@
 import type { Io } from '../common/io.ts'
-import { faultList } from '../common/output.ts'
+import { count, faultList } from '../common/output.ts'
 import type { Row } from './judge.ts'
 import type { TestRun } from './run.ts'
 
@@ -67,10 +67,6 @@ function totalText(io: Io, tests: readonly TestRun[]): string {
     ...(skipped > 0 ? [`${count(skipped, 'test')} of other policies left out`] : []),
   ]
   return `${count(tests.length, 'test')}: ${parts.join(', ')}\n`
-}
-
-function count(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? '' : 's'}`
 }
 
 /** The tests as JUnit XML: a suite for each test file, a case for each row. */

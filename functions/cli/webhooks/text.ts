@@ -1,7 +1,7 @@
 import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
 import type { Io } from '../common/io.ts'
-import { faultList } from '../common/output.ts'
+import { count, faultList } from '../common/output.ts'
 import type { OutputFile } from './files.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
@@ -60,7 +60,7 @@ function webhookText(webhook: Webhook): string {
     failurePolicy,
     `${timeoutSeconds} s`,
     matchPolicy,
-    ...(matchConditions.length > 0 ? [counted(matchConditions.length)] : []),
+    ...(matchConditions.length > 0 ? [count(matchConditions.length, 'condition')] : []),
   ]
   return `  ${name}  ${facts.join(', ')}\n    calls ${policiesText(webhook)}\n    about ${about}\n`
 }
@@ -69,8 +69,4 @@ function webhookText(webhook: Webhook): string {
 function policiesText({ clientConfig }: Webhook): string {
   const called = clientConfig.url ?? clientConfig.service?.path ?? ''
   return /\/n?ivpol\/(?:mutate|validate)\/.*$/.exec(called)?.[0] ?? ''
-}
-
-function counted(conditions: number): string {
-  return conditions === 1 ? '1 condition' : `${conditions} conditions`
 }
