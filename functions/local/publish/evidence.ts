@@ -46,7 +46,7 @@ export function keylessSigner(
 }
 
 /** A signature with the inputs for its log entry and timestamp. */
-export interface SignedContent {
+export interface EvidenceInput {
   signature: Uint8Array
   message: Uint8Array
   /** The statement inside the message. */
@@ -56,7 +56,7 @@ export interface SignedContent {
 }
 
 /** The annotations cosign 1 and 2 put on the layer of a signature. */
-export function layerAnnotations(signer: Signer, signed: SignedContent): Record<string, string> {
+export function layerAnnotations(signer: Signer, signed: EvidenceInput): Record<string, string> {
   const { certificates, timestamp } = signer.evidence ?? {}
   const [leaf, ...chain] = certificates ?? []
   const entry = entryOf(signer, signed)
@@ -78,7 +78,7 @@ export function layerAnnotations(signer: Signer, signed: SignedContent): Record<
 /** `verificationMaterial` of a Sigstore bundle; before version 0.3 certificates are a chain. */
 export function verificationMaterial(
   signer: Signer,
-  signed: SignedContent,
+  signed: EvidenceInput,
   version: string,
 ): Document {
   const { certificates = [], timestamp } = signer.evidence ?? {}
@@ -108,7 +108,7 @@ export function pemOf(certificates: readonly Uint8Array[]): string {
 
 function entryOf(
   { evidence = {}, hash, publicKey }: Signer,
-  { signature, message, payload }: SignedContent,
+  { signature, message, payload }: EvidenceInput,
 ): Document | undefined {
   const about = {
     signature,
