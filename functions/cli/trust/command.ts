@@ -132,7 +132,7 @@ async function online(
     mirror,
     file,
     status: isSame ? 'unchanged' : options.check ? 'outdated' : 'updated',
-    changes: isSame ? [] : changesOf(materialsIn(before), authoritiesOf(trustedRoot)),
+    changes: isSame ? [] : changesOf(authoritiesIn(before), authoritiesOf(trustedRoot)),
     metadata: state,
     notes: concerns(trustedRoot, state, now),
   }
@@ -224,7 +224,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
 /**
  * The previous trusted root's authorities; none if it is missing or invalid, so all show as added.
  */
-function materialsIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
+function authoritiesIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
   if (trustedRoot === undefined) return []
   try {
     return authoritiesOf(trustedRoot)
