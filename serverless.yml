@@ -1,7 +1,7 @@
 # The functions of `countersign build` on AWS: `npm ci --prefix infra`, `countersign build`, then
 #   infra/node_modules/.bin/osls deploy --stage prod
 # Packages offline: what other stacks know (keys, topic, certificate) is read by CloudFormation when it deploys, from the parameters
-# that `infra/stack` writes under /countersign/<stage>/, or stands here in `params`, or in --param="name=value". The stack writes what it is told of:
+# that `infra/stack` writes under /countersign/<stage>/, or stands here in `params`, or in --param="name=value". The stack's inputs are CDK context:
 #   (cd infra && npx cdk deploy -c stage=prod -c certificateArn=ARN -c signingKey=true -c policyKey=true)
 # and the config names its keys as it prints them: alias/countersign-seal-<stage>, and so on.
 service: countersign
@@ -10,13 +10,13 @@ configValidationMode: error
 
 params:
   default:
-    # The config that the bundles were built with: region and domain of the token-only door are read from it.
+    # The config that the functions were built with. Supplies the region and token-only domain.
     config: infra/countersign.yaml
-    # Where `countersign build` wrote: its `lambda/…`.
+    # The output folder of `countersign build`, which contains `lambda/…`.
     bundles: dist
     # http-api: one API with custom domains. function-url: the cheap variant, URLs without a domain, client certificates or throttling.
     frontDoor: http-api
-    # `function` when a cluster of the bundles has imageReview: a third function, which answers what ImagePolicyWebhook asks.
+    # `function` if a built cluster has imageReview: adds the function for ImagePolicyWebhook.
     imageReview: none
 
     # KMS key that seals; `none` when outcomes.key is `secrets`.
@@ -26,7 +26,7 @@ params:
     signingKeys: kms
     # Comma-separated ARNs of keys, never of aliases: IAM does not follow them.
     signingKeyArns: "{{resolve:ssm:/countersign/${sls:stage}/signing-key-arn}}"
-    # `true` when kms.verifyRemotely is.
+    # Must match kms.verifyRemotely in the config.
     verifyRemotely: "false"
     # `amazon` when registries.credentials has `provider: amazon`, and the comma-separated ARNs of the repositories.
     registries: none
@@ -34,8 +34,8 @@ params:
     # The bus of an `eventbridge` sink; none when empty.
     eventBusArn: ""
 
-    # What the config's policyBundle names: `s3`, `url`, or `none` without one. Keys and repositories of policies that come later have to be
-    # among those above, too.
+    # The source in the config's policyBundle: `s3`, `url` or `none`. The keys and repositories
+    # above must also cover policies that are published later.
     policyBundle: none
     # Objects in S3 that functions may read, when it is `s3`.
     policyBundleArn: "{{resolve:ssm:/countersign/${sls:stage}/policy-bundles-arn}}"
@@ -45,25 +45,27 @@ params:
 
     # ACM certificate of the token-only domain, which is the host of the config's `endpoint`.
     certificateArn: "{{resolve:ssm:/countersign/${sls:stage}/certificate-arn}}"
-    # A second domain, whose callers show a client certificate; none when empty. It is the webhooks.endpoint of their clusters.
+    # An optional second domain that requires client certificates. Clusters that use it set it as
+    # their webhooks.endpoint.
     mtlsDomain: ""
-    # The same certificate, unless it has one of its own.
+    # The second domain's ACM certificate. Defaults to the first domain's.
     mtlsCertificateArn: ${param:certificateArn}
-    # The authorities of client certificates, PEM: an object of the stack's bucket, and its version.
+    # The PEM CAs for client certificates: an object in the stack's bucket, and its version.
     truststoreUri: "{{resolve:ssm:/countersign/${sls:stage}/truststore-uri}}"
     truststoreVersion: ""
-    # Calls per second that the API lets through, and how many at once: hard limits, for all clusters together.
+    # The API's rate (calls per second) and burst: hard limits, for all clusters together.
     throttleRate: 200
     throttleBurst: 400
 
-    # Seconds; above `timeoutSeconds` of the webhooks, which 30 bounds: the function then answers before it is stopped. An HTTP API waits 30.
+    # Seconds. Keep it above the webhooks' `timeoutSeconds` (at most 30), so that the function
+    # responds before it is stopped. An HTTP API waits 30 seconds.
     mutateTimeout: 15
     validateTimeout: 10
     imageReviewTimeout: 15
-    # MB; a whole processor comes with 1769.
+    # MB. 1769 gives a full vCPU.
     memory: 1024
-    # So many at once and no more: one cluster gone mad must not starve the account. The account keeps 100 for everything else, so that one
-    # with the limit of a new account takes none of this before that is raised.
+    # Reserved concurrency, so that a runaway cluster cannot starve the account. AWS keeps 100
+    # unreserved, so a new account needs a quota increase before it can reserve any.
     mutateConcurrency: 50
     validateConcurrency: 50
     imageReviewConcurrency: 50
@@ -76,7 +78,7 @@ params:
 
     # SNS topic that alarms are sent to.
     alarmTopicArn: "{{resolve:ssm:/countersign/${sls:stage}/alarm-topic-arn}}"
-    # Milliseconds that 99 of 100 reviews stay below: half of what the webhooks wait.
+    # Alarm thresholds for p99 latency in milliseconds: half of the webhook timeouts.
     mutateP99: 5000
     validateP99: 2500
     imageReviewP99: 5000
@@ -96,22 +98,22 @@ provider:
   versionFunctions: false
   tracing:
     lambda: ${param:tracing}
-  # What the config names by `…Env`.
+  # The variables that the config names in `…Env` keys.
   environment: ${file(infra/serverless/environment.yml)}
   deploymentBucket:
     blockPublicAccess: true
     serverSideEncryption: AES256
   httpApi:
-    # Callers come through a domain or not at all: the mTLS door would have a door beside it.
+    # Custom domains only: the default endpoint would bypass mutual TLS.
     disableDefaultEndpoint: true
     metrics: true
-  # No access log of the API: paths hold the tokens of clusters. The functions write what may be written.
+  # No API access log, because paths contain the clusters' tokens. The functions log each review.
   logs:
     httpApi: false
 
 package:
   individually: true
-  # The bundles are whole; there is nothing to find in node_modules.
+  # Function bundles are self-contained, so node_modules need not be scanned.
   excludeDevDependencies: false
   patterns: ["!**"]
 

@@ -10,7 +10,10 @@ import { build } from 'esbuild'
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const dist = path.join(root, 'dist')
 
-/** Programs by their output. Packages stay outside: they are installed beside dist in a checkout and in an installed package. */
+/**
+ * Programs by output path. Dependencies stay external: they are installed beside dist, both in a
+ * checkout and in the published package.
+ */
 const programs = [
   { source: 'functions/cli/main.ts', out: 'cli/countersign' },
   { source: 'test/bench/bench.ts', out: 'bench/bench' },

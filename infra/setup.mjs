@@ -1,5 +1,5 @@
-// Makes a checkout ready to run: dependencies as the lock file says, and `dist` as the sources are. Quiet and quick when nothing has changed.
-// `--no-build` stops after the dependencies.
+// Prepares a checkout: installs the locked dependencies and rebuilds `dist`. Silent and fast when
+// both are up to date. `--no-build` stops after the dependencies.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
@@ -40,7 +40,7 @@ function install() {
   const lockFile = path.join(root, 'package-lock.json')
   const lock = hashOf(read(lockFile), process.versions.modules)
   if (read(stamp) === lock) return
-  // Somebody may have run `npm ci` themselves: npm notes in this file what it installed.
+  // Detects a manual `npm ci`: npm records what it installed in this file.
   const installed = path.join(root, 'node_modules/.package-lock.json')
   if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(lockFile).mtimeMs) {
     console.error('Installing dependencies, once …')
@@ -52,7 +52,7 @@ function install() {
   writeFileSync(stamp, lock)
 }
 
-/** Whatever the build reads. */
+/** The inputs of the build. */
 const SOURCES = [
   'functions',
   'shared',

@@ -94,7 +94,7 @@ class PolicyKeeper implements Keeper {
     const waitedMs = this.#now() - started
     const isStrict = this.#settings.onUnavailable === 'deny'
     const refused = isStrict && this.#lacksPolicies(this.#now()) ? policiesUnavailable() : undefined
-    // An expired bundle is not named in the answer as what it rests on.
+    // A refusal must not carry the policy set hash of an expired policy bundle.
     const app = refused === undefined ? this.#app() : this.#embedded
     const response = await app.fetch(request, { ...transport, waitedMs, refused })
     if (refresh !== undefined) {

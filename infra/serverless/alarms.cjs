@@ -1,17 +1,18 @@
-// What is counted in the log of each function, and what raises an alarm. Most numbers are in the lines of decisions as embedded metrics
-// (functions/door/metrics.ts); what these have no place for is counted here. Dashboard and alarms about more than one function: infra/stack.
+// Log metric filters and alarms for each function. Most metrics are embedded in decision log lines
+// (functions/door/metrics.ts); the filters here count the rest. The dashboard and the alarms that
+// span functions are in infra/stack.
 
 const NAMESPACE = `Countersign/\${sls:stage}`
 const TOPIC = `\${param:alarmTopicArn}`
 
-/** By metric: which lines count. */
+/** The log filter pattern of each metric. */
 const METRICS = {
-  // Denied because nobody could tell: a registry, a key service or a cluster did not answer, or not in time.
+  // Denied because a registry, key service or cluster failed or timed out.
   Inconclusive: '($.event = "decision") && ($.cause = "inconclusive")',
   SealsAbsent: '($.event = "decision") && ($.seal = "absent")',
   SealsRefused: '($.event = "decision") && ($.seal = "refused*")',
   RefusedCallers: '$.event = "refused"',
-  // What the config names and nobody has set, and faults that no review is told of. They have no phase.
+  // Unset variables at start-up, and faults outside any review. These lines have no phase.
   Faults: '($.event = "start") || ($.event = "fault")',
 }
 
@@ -40,7 +41,7 @@ function filters(name) {
   )
 }
 
-/** A review of images carries none. */
+/** Image reviews carry no seal. */
 function hasSeals(name) {
   return name !== 'ImageReview'
 }
@@ -106,7 +107,10 @@ function alarms(name) {
   }
 }
 
-/** Both are in the line of each look for a bundle as embedded metrics (functions/policy-bundle/report.ts). */
+/**
+ * Both metrics are embedded in the log line of each policy bundle refresh
+ * (functions/policy-bundle/report.ts).
+ */
 function bundleAlarms(name, phase) {
   const ofBundles = { Namespace: NAMESPACE, Dimensions: [{ Name: 'phase', Value: phase }] }
   const alarms = {
@@ -140,7 +144,7 @@ function bundleAlarms(name, phase) {
 }
 
 const NAMES = ['Mutate', 'Validate']
-/** By function: what the API server goes by where nobody answers. */
+/** By function: the API server setting that decides when the function does not respond. */
 const DECIDES = {
   Mutate: "the webhook's failurePolicy",
   Validate: "the webhook's failurePolicy",

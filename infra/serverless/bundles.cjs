@@ -1,17 +1,17 @@
-// Which functions were built, and those that are to be packaged and were not: osls finds no files for them, and says no more than that.
+// Checks that the functions to be packaged were built. osls would only say that it found no files.
 const { existsSync } = require('node:fs')
 const path = require('node:path')
 
 const ROOT = path.resolve(__dirname, '../..')
 
-/** Faults of functions by the folder they were built to; `clusters` are those of the config. */
+/** Checks the function bundles in the build folder. `clusters` comes from the config. */
 function bundleFaults({ bundles, imageReview }, clusters) {
   const isBuilt = (name) => existsSync(path.resolve(ROOT, bundles, 'lambda', name, 'index.mjs'))
   const isAsked = clusters.some((cluster) => cluster.imageReview)
   if (imageReview === 'function' && !isAsked) {
     return ['imageReview: expected none, since no cluster of the config has imageReview']
   }
-  // Bundles may be of other clusters of the config alone: what they answer is what was built.
+  // A build may cover only some of the config's clusters, so go by what was built.
   if (imageReview === 'none' && isAsked && isBuilt('image-review')) {
     return ['imageReview: expected function, since a cluster of the config has imageReview']
   }

@@ -1,5 +1,5 @@
-// What is wrong with the parameters, everything at once, before anything is packaged: a slip in one would leave a permission or a door out
-// without a word, or fail halfway through a deployment. And what follows from them.
+// Validates all parameters before packaging, and computes derived values. A typo would otherwise
+// silently omit a permission or an endpoint, or fail halfway through a deployment.
 
 const { bundleFaults } = require('./bundles.cjs')
 const { variableFaults } = require('./variables.cjs')
@@ -15,7 +15,7 @@ const ANSWERS = {
   policyKey: ['kms', 'none'],
   tracing: ['PassThrough', 'Active'],
 }
-/** Of a function that is never to run, the API server would get no answer, and webhooks that fail open would admit everything. */
+/** Minimum values. If a function can never run, fail-open webhooks admit everything. */
 const LEAST = {
   mutateConcurrency: 1,
   validateConcurrency: 1,
@@ -53,7 +53,7 @@ function faultsOf(given, { endpoint, clusters, policyBundle, outcomes }) {
     }
   }
   for (const [name, service] of Object.entries(ARNS)) {
-    // What the stack wrote is known when CloudFormation reads it.
+    // Dynamic references are resolved only when CloudFormation deploys.
     if (given[name] === '' || given[name].startsWith('{{resolve:')) continue
     const wrong = given[name].split(',').filter((arn) => !isArn(arn, service))
     if (wrong.length > 0) faults.push(`${name}: expected ARNs of ${service}, with commas between`)
@@ -69,7 +69,7 @@ function faultsOf(given, { endpoint, clusters, policyBundle, outcomes }) {
   return faults
 }
 
-/** Functions look for bundles where the config says, whatever their roles let them read. */
+/** The parameters must match the config: they set permissions, but the config sets the source. */
 function policyFaults(given, policyBundle) {
   if (policyBundle?.r2 !== undefined) {
     return ['policyBundle of the config: r2 is for Workers, and no function here can read it']
@@ -83,13 +83,13 @@ function policyFaults(given, policyBundle) {
     .map(([name, answer]) => `${name}: expected ${answer}, by policyBundle of the config`)
 }
 
-/** IAM follows no alias of a key, and one that is named would be a key that nobody may read. */
+/** Rejects alias ARNs. IAM does not resolve them, so the permission would cover no key. */
 function isArn(text, service) {
   return text.startsWith('arn:') && text.split(':')[2] === service && !text.includes(':alias/')
 }
 
 function domainFaults({ mtlsDomain }, endpoint) {
-  // A URL for each function is told of by domain.cjs.
+  // domain.cjs reports an endpoint with one URL per function.
   if (typeof endpoint !== 'string') return []
   const host = /^https:\/\/([a-z0-9.-]+)\/?$/i.exec(endpoint)?.[1]
   if (host === undefined) {
@@ -100,7 +100,7 @@ function domainFaults({ mtlsDomain }, endpoint) {
     : []
 }
 
-/** Calls in a minute at which four fifths of what the API lets through are used up. */
+/** Calls per minute at 80% of the API's throttle rate. */
 function busyMinute({ throttleRate }) {
   return Math.floor(Number(throttleRate) * 60 * 0.8)
 }
@@ -124,7 +124,7 @@ module.exports = async ({ resolveVariable }) => {
     return { busyMinute: busyMinute(given), policyMaxAge }
   }
   const error = new Error(`parameters:\n  ${faults.join('\n  ')}`)
-  // osls prints it, and where this file stands helps nobody.
+  // osls prints the stack, and a trace of this file would not help the operator.
   error.stack = `${error.name}: ${error.message}`
   throw error
 }

@@ -1,7 +1,11 @@
-# A Function URL for each: cheaper, but each function has its own host, without a domain of yours, client certificates, or a limit on calls other
-# than the functions' concurrency. API servers cannot sign requests to AWS, so who may call is decided in the function, as ever. The config's
-# `endpoint` then has a URL for each: {mutate: https://…, validate: https://…, imageReview: https://…}. AWS makes them up when it deploys for
-# the first time and keeps them: deploy once with any endpoint, put what `osls info --verbose` then prints there, build and deploy again.
+# One Function URL per function. This is cheaper, but each has its own host, with no custom domain,
+# no client certificates and no rate limit other than concurrency. API servers cannot sign AWS
+# requests, so the function authenticates callers, as it always does.
+#
+# The config's `endpoint` then has one URL per function:
+# {mutate: https://…, validate: https://…, imageReview: https://…}
+# AWS assigns them on the first deployment and keeps them. Deploy once with any endpoint, copy the
+# URLs from `osls info --verbose` into the config, then build and deploy again.
 mutate:
   url: true
   events: []

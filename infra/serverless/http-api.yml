@@ -1,4 +1,5 @@
-# The HTTP API: routes for both kinds of policies and for image reviews, one door by token, and one by token and client certificate.
+# The HTTP API: routes for both policy kinds and for image reviews, on one domain that requires a
+# token and one that also requires a client certificate.
 mutate:
   url: false
   events:
@@ -81,7 +82,7 @@ stack:
         TreatMissingData: notBreaching
         AlarmActions: ["${param:alarmTopicArn}"]
 
-    # What it holds back reaches no function, so that nothing else tells of it.
+    # Throttled requests never reach a function, so only this alarm reveals them.
     ApiBusyAlarm:
       Type: AWS::CloudWatch::Alarm
       Properties:

@@ -1,4 +1,5 @@
-# The function that answers ImageReviews, with a role and a log of its own. It opens no seal and makes none: a review has no place for one.
+# The image review function, with its own role and log group. Image reviews cannot carry a seal, so
+# it neither creates nor opens one.
 functions:
   imageReview:
     handler: ${param:bundles}/lambda/image-review/index.handler
@@ -57,7 +58,7 @@ stack:
         PolicyDocument:
           Version: "2012-10-17"
           Statement:
-            # A login is to all of the account's repositories, so it knows no narrower resource; what it lets read does.
+            # An ECR login cannot be scoped to a resource. The read permissions are scoped instead.
             - Effect: Allow
               Action: ecr:GetAuthorizationToken
               Resource: "*"
@@ -87,7 +88,7 @@ stack:
         PolicyDocument:
           Version: "2012-10-17"
           Statement:
-            # What is not there looks like what may not be read: nothing may be listed.
+            # Listing is not granted, so a missing object is reported as access denied.
             - Effect: Allow
               Action: s3:GetObject
               Resource: ${param:policyBundleArn}
@@ -114,7 +115,7 @@ stack:
         PolicyDocument:
           Version: "2012-10-17"
           Statement:
-            # Traces have no resource that could be named.
+            # X-Ray has no resource-level permissions for traces.
             - Effect: Allow
               Action: [xray:PutTraceSegments, xray:PutTelemetryRecords]
               Resource: "*"

@@ -1,4 +1,4 @@
-# No function for image reviews: what is deployed where no cluster of the config has `imageReview`.
+# Used instead of the image review function when no cluster has `imageReview`.
 functions: {}
 stack: {}
 alarms: {}

@@ -1,4 +1,5 @@
-# What each function may do, in full. What a deployment does not use it may not do either: every statement beyond the log has a condition.
+# The complete permissions of each function. Everything but logging is conditional, so a deployment
+# gets only the permissions it uses.
 Conditions:
   SealsWithKms: !Equals ["${param:sealingKey}", kms]
   HasSigningKeys: !Equals ["${param:signingKeys}", kms]
@@ -42,7 +43,7 @@ Resources:
                 Action: [logs:CreateLogStream, logs:PutLogEvents]
                 Resource: !GetAtt ValidateLogGroup.Arn
 
-  # One key is derived from it per hour. Both seal and open by deriving the same.
+  # Mutate and validate derive the same hourly key from the KMS key, to seal and to open.
   SealPolicy:
     Type: AWS::IAM::Policy
     Condition: SealsWithKms
@@ -89,7 +90,7 @@ Resources:
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
-          # A login is to all of the account's repositories, so it knows no narrower resource; what it lets read does.
+          # An ECR login cannot be scoped to a resource. The read permissions are scoped instead.
           - Effect: Allow
             Action: ecr:GetAuthorizationToken
             Resource: "*"
@@ -119,7 +120,7 @@ Resources:
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
-          # What is not there looks like what may not be read: nothing may be listed.
+          # Listing is not granted, so a missing object is reported as access denied.
           - Effect: Allow
             Action: s3:GetObject
             Resource: ${param:policyBundleArn}
@@ -146,7 +147,7 @@ Resources:
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
-          # Traces have no resource that could be named.
+          # X-Ray has no resource-level permissions for traces.
           - Effect: Allow
             Action: [xray:PutTraceSegments, xray:PutTelemetryRecords]
             Resource: "*"

@@ -1,6 +1,7 @@
-// The variables that a config names, and those that functions would not have: nothing notices before their first review, which is then denied.
+// Finds variables that the config names but the functions would lack. Otherwise the first symptom
+// would be a denied review.
 
-/** Names and the places in the config that name them, each name once. A key that is `env` or ends in `Env` names one. */
+/** The distinct variable names, with their config paths: values of `env` and `…Env` keys. */
 function named(value, path = '') {
   if (typeof value !== 'object' || value === null) return new Map()
   const found = new Map()
@@ -13,7 +14,10 @@ function named(value, path = '') {
   return found
 }
 
-/** Faults of an environment. Bundles may be of some clusters alone, so that what only clusters name is left to whoever deploys. */
+/**
+ * Reports missing variables. Those under `clusters` are left to the operator, because a build may
+ * cover only some clusters.
+ */
 function variableFaults({ clusters: _, ...config }, environment) {
   return [...named(config)]
     .filter(([name]) => !name.startsWith('AWS_') && !Object.hasOwn(environment, name))

@@ -11,20 +11,20 @@ import { counted, PHASES } from './metrics.ts'
 
 export interface AlarmsProps {
   stage: string
-  /** ARNs of the keys without which nobody can verify or seal, and of their aliases. */
+  /** ARNs of the keys needed to verify and seal, and of their aliases. */
   keys: readonly string[]
   certificateArn?: string
   alarmEmail?: string
 }
 
-/** Refused callers in five minutes: a token that was not moved along, or somebody who tries. */
+/** Refused callers in five minutes. Indicates an incomplete token rotation, or probing. */
 const REFUSED_CALLERS = 20
 /** Seals in five minutes that did not open. */
 const REFUSED_SEALS = 5
-/** A certificate is renewed 60 days before its end; at this many something is wrong. */
+/** ACM renews a certificate 60 days before expiry. With this few left, renewal has failed. */
 const CERTIFICATE_DAYS = 21
 
-/** Calls that end or change what a key may do. */
+/** KMS API calls that disable a key or change how it can be used. */
 const KEY_CHANGES = [
   'DisableKey',
   'ScheduleKeyDeletion',
@@ -34,8 +34,8 @@ const KEY_CHANGES = [
 ]
 
 /**
- * The topic of all alarms, and those about more than one function. Those about a function (errors, throttles, duration, what nobody could
- * tell) come and go with it, in `serverless.yml`.
+ * The alarm topic and the alarms that span functions. Per-function alarms (errors, throttles,
+ * duration, inconclusive verdicts) are deployed with the functions, by `serverless.yml`.
  */
 export class Alarms extends Construct {
   readonly topic: Topic
@@ -100,7 +100,7 @@ export class Alarms extends Construct {
     alarm.addAlarmAction(new SnsAction(this.topic))
   }
 
-  /** Says at once who changed a key; needs a trail of CloudTrail in the account. */
+  /** Reports key changes and their author immediately. Requires a CloudTrail trail. */
   #watchKeys(keys: readonly string[]): void {
     const rule = new Rule(this, 'KeyChanges', {
       description: 'Somebody disables, deletes or opens a key of Countersign',
@@ -113,12 +113,12 @@ export class Alarms extends Construct {
         },
       },
     })
-    // Its permission has no condition: EventBridge shows topics none that one could be about.
+    // The grant is unconditional: EventBridge passes no condition keys to SNS topics.
     rule.addTarget(new SnsTopic(this.topic))
   }
 }
 
-/** Alarms of this account and these events write to it, and nobody else. */
+/** Only this account's alarms and the key change events may publish to the topic. */
 function topicOf(scope: Construct, { stage, alarmEmail }: AlarmsProps): Topic {
   const topic = new Topic(scope, 'Topic', { displayName: `Countersign ${stage}`, enforceSSL: true })
   topic.addToResourcePolicy(

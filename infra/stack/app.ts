@@ -2,8 +2,9 @@ import { App } from 'aws-cdk-lib'
 import { CountersignStack } from './stack.ts'
 
 /**
- * The stack of one stage. Settings are context of the CDK, from the command line or `infra/cdk.json`: `cdk deploy -c stage=prod
- * -c signingKey=true -c certificateArn=…`. What is not set is left out or has the value that CountersignStackProps names.
+ * The stack of one stage. Settings are CDK context, from the command line or `infra/cdk.json`: `cdk
+ * deploy -c stage=prod -c signingKey=true -c certificateArn=…`. Unset ones are omitted or default
+ * as CountersignStackProps describes.
  */
 const app = new App()
 

@@ -3,10 +3,13 @@ import { AnyPrincipal, Effect, PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import { BlockPublicAccess, Bucket, BucketEncryption, ObjectOwnership } from 'aws-cdk-lib/aws-s3'
 import { Construct } from 'constructs'
 
-/** Days that a replaced bundle or truststore can still be had back. */
+/** How long old versions of policy bundles and truststores are retained. */
 const OLD_VERSIONS_DAYS = 90
 
-/** The bucket of policy bundles and truststores: private, encrypted, over TLS only, with old versions, and it stays when the stack goes. */
+/**
+ * The bucket for policy bundles and truststores: private, encrypted, TLS-only, versioned, and
+ * retained when the stack is deleted.
+ */
 export class Bundles extends Construct {
   readonly bucket: Bucket
 
@@ -25,7 +28,7 @@ export class Bundles extends Construct {
         },
       ],
     })
-    // Written out, because what the CDK would grant with `enforceSSL` has no lower bound of the TLS version.
+    // An explicit policy, because the CDK's `enforceSSL` alone sets no minimum TLS version.
     const { bucketArn } = this.bucket
     const everything = {
       principals: [new AnyPrincipal()],

@@ -7,7 +7,7 @@ const period = Duration.minutes(5)
 /** Columns; a dashboard has 24. */
 const THIRD = 8
 
-/** Adds the dashboard of a stage: what was decided for whom, how long it took, and what it asked of others. */
+/** Adds a stage's dashboard: verdicts by cluster, latency, and outbound calls. */
 export function addDashboard(scope: Construct, stage: string): Dashboard {
   const dashboard = new Dashboard(scope, 'Dashboard', { dashboardName: `countersign-${stage}` })
   const heading = [
@@ -66,7 +66,7 @@ function durations(stage: string, phase: (typeof PHASES)[number]): Lines {
   )
 }
 
-/** Only validate opens any. */
+/** Only validate opens seals. */
 function unopened(stage: string): Lines {
   return [
     counted(stage, 'SealsAbsent', { phase: 'validate', period, label: 'absent' }),

@@ -16,7 +16,7 @@ export interface KeysProps {
   keyReaders?: readonly string[]
 }
 
-/** What manages a key; nothing of it uses one. */
+/** Actions that administer a key. None of them is a cryptographic operation. */
 const ADMINISTRATION = [
   'kms:CancelKeyDeletion',
   'kms:CreateAlias',
@@ -39,7 +39,10 @@ const ADMINISTRATION = [
   'kms:UpdateKeyDescription',
 ]
 
-/** The sealing key, and keys that sign images and policy bundles for who has none. All of them stay when the stack goes. */
+/**
+ * The sealing key, and optional signing keys for images and policy bundles. All are retained when
+ * the stack is deleted.
+ */
 export class Keys extends Construct {
   readonly sealing: Key
   readonly sealingAlias: string
@@ -76,7 +79,7 @@ export class Keys extends Construct {
       spec: KeySpec.ECC_NIST_P256,
       usage: KeyUsage.SIGN_VERIFY,
       statements: [
-        // Who of the account may sign is for the policies of its roles to say: a release job, and no function.
+        // IAM policies decide who may sign. Grant it to a release job, never to a function.
         ofAccount(['kms:GetPublicKey', 'kms:Verify', 'kms:Sign']),
         ...keyReaders.map(ofReader),
       ],
@@ -89,12 +92,14 @@ export class Keys extends Construct {
       description: `Countersign ${stage}: signs policy bundles`,
       spec: KeySpec.ECC_NIST_P256,
       usage: KeyUsage.SIGN_VERIFY,
-      // Who may sign decides what is let in: a role of its own, and no function.
+      // The signer controls admission. Grant it to a dedicated role, never to a function.
       statements: [ofAccount(['kms:GetPublicKey', 'kms:Verify', 'kms:Sign'])],
     })
   }
 
-  /** ARNs of the keys and of their aliases: what moves an alias away names the alias and the key that it is moved to. */
+  /**
+   * ARNs of the keys and their aliases. An UpdateAlias event names only the alias and its new key.
+   */
   get arns(): readonly string[] {
     const keys = [this.sealing, this.signing, this.policies].filter((key) => key !== undefined)
     return [...keys.map(({ keyArn }) => keyArn), ...this.#aliases.map(({ aliasArn }) => aliasArn)]
@@ -139,7 +144,7 @@ export class Keys extends Construct {
   }
 }
 
-/** Lets roles of this account do this where their own policies say so, too. */
+/** Delegates these actions to the account's IAM policies. */
 function ofAccount(actions: string[], equals: Record<string, string> = {}): PolicyStatement {
   return new PolicyStatement({
     sid: 'Use',
@@ -153,7 +158,7 @@ function ofAccount(actions: string[], equals: Record<string, string> = {}): Poli
   })
 }
 
-/** A public key is no secret, but only who is named may ask KMS for it. */
+/** Lets another account read the public key. It is not secret, but KMS requires a permission. */
 function ofReader(account: string, index: number): PolicyStatement {
   return new PolicyStatement({
     sid: `Read${index}`,

@@ -4,13 +4,16 @@ import { MathExpression, Metric } from 'aws-cdk-lib/aws-cloudwatch'
 export const PHASES = ['mutate', 'validate', 'image-review'] as const
 export type Phase = (typeof PHASES)[number]
 
-/** What `infra/serverless/alarms.cjs` counts in the log of the functions, by stage and phase. */
+/** The log filter metrics of `infra/serverless/alarms.cjs`, by stage and phase. */
 export type Counted = 'Inconclusive' | 'SealsAbsent' | 'SealsRefused' | 'RefusedCallers'
 
-/** What every decision's line carries (`functions/door/metrics.ts`), by stage, cluster, phase and verdict. */
+/**
+ * The metrics embedded in decision log lines (`functions/door/metrics.ts`), by stage, cluster,
+ * phase and verdict.
+ */
 export type Embedded = 'reviews' | 'ms' | 'registryCalls' | 'kmsCalls' | 'sealUsed' | 'faults'
 
-/** The sum of what is counted. */
+/** The sum of a log filter metric. */
 export function counted(
   stage: string,
   metricName: Counted,
@@ -26,7 +29,10 @@ export function counted(
   })
 }
 
-/** What the line of each look for a policy bundle carries (`functions/policy-bundle/report.ts`), by stage and phase. */
+/**
+ * A metric embedded in the log line of each policy bundle refresh
+ * (`functions/policy-bundle/report.ts`), by stage and phase.
+ */
 export function ofBundles(
   stage: string,
   metricName: 'policyBundleAge' | 'policyBundleFaults',
@@ -42,7 +48,7 @@ export function ofBundles(
   })
 }
 
-/** One line for every combination of cluster, phase and verdict there is, or of those with these dimensions. */
+/** One series per combination of cluster, phase and verdict, optionally filtered by dimensions. */
 export function embedded(
   stage: string,
   metricName: Embedded,

@@ -6,25 +6,26 @@ import { Bundles } from './bundles.ts'
 import { addDashboard } from './dashboard.ts'
 import { Keys } from './keys.ts'
 
-/** What a stage can have of its own. */
+/** Per-stage settings. */
 export interface CountersignStackProps extends StackProps {
   /** As in `osls deploy --stage`: names the parameters that `serverless.yml` reads. */
   stage: string
-  /** Makes a key that signs images, for who has none. */
+  /** Creates an image signing key. */
   hasSigningKey: boolean
-  /** Makes a key that signs policy bundles. */
+  /** Creates a policy bundle signing key. */
   hasPolicyKey?: boolean
   /** ACM certificate of the API's domains; its expiry is watched. */
   certificateArn?: string
-  /** Who is mailed about alarms, after confirming it. */
+  /** The address subscribed to alarms. The subscription must be confirmed. */
   alarmEmail?: string
   /** Accounts whose functions, such as those of another region or stage, may read the signing key too. */
   keyReaders?: readonly string[]
 }
 
 /**
- * What outlives deployments of the functions: keys, the bucket of policy bundles and truststores, alarms, dashboard. `serverless.yml` finds
- * them by the parameters under `/countersign/<stage>/`, which hold names and never secrets.
+ * The resources that outlive deployments of the functions: keys, the bucket of policy bundles and
+ * truststores, alarms, dashboard. `serverless.yml` finds them by the parameters under
+ * `/countersign/<stage>/`, which hold names and never secrets.
  */
 export class CountersignStack extends Stack {
   constructor(scope: Construct, id: string, props: CountersignStackProps) {

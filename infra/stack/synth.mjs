@@ -6,7 +6,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 
 const here = path.dirname(fileURLToPath(import.meta.url))
-// Beside node_modules, where the packages of the program are found from.
+// Inside node_modules, so that the program's imports resolve.
 const outfile = path.join(here, '../node_modules/.countersign/stack.mjs')
 await mkdir(path.dirname(outfile), { recursive: true })
 await build({

@@ -133,7 +133,7 @@ const LIMITS = {
   },
 } as const satisfies Schema
 
-/** 1 is refused, too, by whoever reads the config. */
+/** `parseConfig` also rejects 1. */
 const REVIEW_TTL = {
   type: 'integer',
   minimum: 0,

@@ -1,7 +1,7 @@
 import { urlFaults } from '#shared/webhook/client-config.ts'
 import type { Schema } from '../json-schema.ts'
 
-/** A URL that API servers take as the start of one they call. */
+/** The base URL of webhook URLs. */
 export const ENDPOINT_URL = {
   type: 'string',
   pattern: '^https://[^/?#@\\s]+(/[^?#\\s]*)?$',
@@ -32,7 +32,7 @@ export const ENDPOINT = {
   ],
 } as const satisfies Schema
 
-/** True for a URL that API servers can read and call: the format of `ENDPOINT_URL`. */
+/** The format of `ENDPOINT_URL`: true for a URL that API servers can parse and call. */
 export function isEndpoint(text: string): boolean {
   return urlFaults(text).length === 0 && URL.canParse(text)
 }

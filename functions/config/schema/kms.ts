@@ -1,7 +1,7 @@
 import type { Schema } from '../json-schema.ts'
 import { AWS_REGION, ENV_NAME } from './values.ts'
 
-/** A segment of a path, `.` and `..` left out. */
+/** A path segment other than `.` and `..`. */
 const SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9_.-]+'
 const VAULT_PATH = {
   type: 'string',

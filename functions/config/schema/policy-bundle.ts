@@ -2,7 +2,7 @@ import { MAX_POLICY_BUNDLE_AGE_MS, MIN_POLICY_BUNDLE_REFRESH_MS } from '#shared/
 import type { Schema } from '../json-schema.ts'
 import { AWS_REGION } from './values.ts'
 
-/** Neither `.` nor `..`, which a URL would not keep. */
+/** A path segment other than `.` and `..`, which URL normalization would remove. */
 const SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9!_.*()~-]{1,128}'
 const OBJECT_KEY = `${SEGMENT}(?:/${SEGMENT}){0,15}`
 

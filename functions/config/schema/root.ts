@@ -105,5 +105,5 @@ export const CONFIG_SCHEMA = {
   },
 } as const satisfies Schema
 
-/** What the file says, with defaults filled in, before the checks that no schema can express. */
+/** The config file with defaults applied, before the checks that no schema can express. */
 export type ConfigDocument = FromSchema<typeof CONFIG_SCHEMA>

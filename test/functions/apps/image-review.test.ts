@@ -15,7 +15,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { hashOf } from '#test/contract/review.ts'
 import { createWorld, NO_KMS, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
-/** The image review backend from the door to the registry: what it lets in, and everything it must not (kubernetes-admission.md 9). */
+/** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 
@@ -129,7 +129,7 @@ const reviewOf = (spec: unknown, members: object = {}) => ({
   ...members,
 })
 
-/** The answer as the API server reads it: of the wrong kind or version it would be none. */
+/** Parses a response as the API server does, which rejects a wrong kind or version. */
 async function read(response: Response): Promise<Answer> {
   const { apiVersion, kind, status } = await response.json()
   expect([apiVersion, kind]).toEqual(['imagepolicy.k8s.io/v1alpha1', 'ImageReview'])

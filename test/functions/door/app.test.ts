@@ -38,10 +38,10 @@ const policies = [
   { name: 'own', namespace: 'shop', hash: 'c' },
 ] as CompiledPolicy[]
 
-/** What every answer to a cluster with all three policies says of them. */
+/** The audit annotation on every response to a cluster with all three policies. */
 const SET = { 'image-policy-set': '9ae51642d124' }
 
-/** An engine of the contract that answers as told, and the calls it got. */
+/** A stub engine with scripted answers that records its calls. */
 function fakeEngine(answer: Partial<Engine> = {}) {
   const calls: EngineCall[] = []
   const engine: Engine = {

@@ -47,7 +47,7 @@ beforeAll(async () => {
 })
 afterAll(() => server.close())
 
-/** The status of a POST as it stands on the wire: no client puts anything right. */
+/** The status of a raw POST, sent without a client that would normalize it. */
 function onTheWire(target: string, headers: readonly string[]): Promise<number> {
   const lines = [
     `POST ${target} HTTP/1.1`,

@@ -58,7 +58,7 @@ function document(...clusters: object[]) {
 
 const configOf = (...clusters: object[]): Config => parseConfig(document(...clusters))
 
-/** An app whose validate flow decides as told, what it was asked, what it logged and what it told. */
+/** An app with a scripted validate flow that records its calls, log lines and events. */
 function door(
   clusters: object[],
   decide: () => Decision | Promise<Decision> = admitted,
@@ -210,7 +210,7 @@ describe('client certificates', () => {
     const event = {
       version: '2.0',
       rawPath: `/v1/prod/${TOKEN}/ivpol/validate`,
-      // Whoever calls writes headers.
+      // Callers can forge headers.
       headers: {
         'content-type': 'application/json',
         'x-client-cert': encodeURIComponent(pemOf(client)),
@@ -418,7 +418,7 @@ describe('reviews under way', () => {
     let [now, begin] = [NOW, () => {}]
     const options = {
       now: () => now,
-      // Neither timers nor promises of such a request ever come to anything.
+      // The timers of such a request never fire and its promises never settle.
       schedule: () => () => undefined,
     }
     const stuck = () => {

@@ -58,7 +58,7 @@ test.each([
   const post = async (cluster: string) => {
     const headers = {
       'content-type': 'application/json',
-      // Whoever calls writes headers.
+      // Callers can forge headers.
       'cf-client-cert-sha256': FINGERPRINT,
     }
     const body = JSON.stringify(review())

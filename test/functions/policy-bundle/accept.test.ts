@@ -19,7 +19,7 @@ const clusters = (...list: object[]) => ({
 })
 const asking = (expression: string) => forbids('', { validations: [{ expression }] })
 
-/** What is signed of documents, by somebody whose config gives them all that they need. */
+/** A policy bundle payload, compiled under a config that provides all the documents need. */
 async function payload(documents: readonly object[], config: Config): Promise<Bytes> {
   return payloadOf(await deploymentOf(documents, config), { sequence: 1, issuedAt: ISSUED })
 }

@@ -47,7 +47,10 @@ spec:
   matchConditions: [{ name: old, expression: "object.metadata.name == 'old'" }]
 `
 
-/** A change of it that a function of the version before would misread needs another POLICY_FORMAT. One that it would read all the same only another hash here. */
+/**
+ * If an older function would misread the changed output, increment POLICY_FORMAT. If it would read
+ * it correctly, only update the hash here.
+ */
 test('what policies are compiled to is that of the format', async () => {
   const file = { name: 'all.yaml', text: DOCUMENTS }
   const { policies, faults } = await loadPolicies([file], { kmsRegion: 'eu-central-1' })

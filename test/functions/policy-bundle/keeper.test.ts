@@ -76,7 +76,7 @@ async function isolate(bundle: object = {}, changes: Partial<Platform> = {}, mem
     transport,
     ask,
     said: async (tag: string) => (await ask(tag)).said,
-    /** Until what goes on after answers has ended. */
+    /** Waits for background work to finish. */
     settled: async () => {
       await Promise.all(work.splice(0))
     },
@@ -164,7 +164,7 @@ describe('a function that has just started', () => {
     const { said, put, clock } = await isolate({ onUnavailable: 'deny' })
     expect(await said('any')).toContain('not available')
     await put('stored')
-    // Not at once: a store that is away is not asked by every review.
+    // No immediate retry: an unreachable store is not polled on every review.
     expect(await said('any')).toContain('not available')
     expect(store.requests).toHaveLength(1)
     clock.now += 10_000
@@ -240,7 +240,7 @@ describe('a function that has a bundle', () => {
     expect(store.requests[1]?.headers['if-none-match']).toBe(etag)
     await put('second', { sequence: 2 })
     clock.now += 60_000
-    // This review still ends by what it began with.
+    // This review finishes with the policies it started with.
     expect(await said('second')).toBe('admitted')
     await settled()
     expect(await said('second')).toEqual(denied('second'))
@@ -395,7 +395,7 @@ describe('a function that has a bundle', () => {
     await put('second', { sequence: 2 })
     clock.now += 60_000
     await said('any')
-    // Nobody else does as long as it may still be under way.
+    // No other refresh starts while this one may still be running.
     clock.now += 4000
     await said('any')
     expect(looks).toBe(2)
@@ -432,7 +432,7 @@ describe('a function that has a bundle', () => {
       await said('any')
       await settled()
       expect(await said('stored')).toEqual(answer)
-      // The store confirms the file, which says of itself that it is over.
+      // The store reports the file unchanged, but its payload has expired.
       expect(told().slice(0, 2)).toEqual([
         ['swapped', undefined],
         ['refused', expect.stringContaining('it expired at 2027-01-01T00:00:30')],

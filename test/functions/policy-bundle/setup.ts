@@ -15,7 +15,7 @@ export const SEAL = Buffer.alloc(32, 7).toString('base64')
 export const NOW = Date.parse('2027-01-01T00:00:00Z')
 export const ISSUED = NOW - 60_000
 
-/** A key pair as bundles are signed with, and its public half as configs have it. */
+/** A key pair for signing policy bundles, with the public key in the config's format. */
 export interface TestKey {
   privateKey: KeyObject
   pem: string
@@ -26,7 +26,7 @@ export function newKey(): TestKey {
   return { privateKey, pem: publicKey.export({ type: 'spki', format: 'pem' }).toString() }
 }
 
-/** A policy that needs nobody: no image may have this tag. */
+/** A policy without host calls that forbids this tag. */
 export function forbids(tag: string, spec: object = {}, name = 'tags') {
   return policyDocument(
     {

@@ -8,7 +8,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { webhookEnvironment } from '#shared/webhook/conditions.ts'
 import type { Webhook } from '#shared/webhook/types.ts'
 
-/** What somebody asks the API server for, in the version they wrote it in. */
+/** A request to the API server, in the version that the client used. */
 export interface Asked {
   group: string
   version: string
@@ -16,7 +16,7 @@ export interface Asked {
   kind: string
   subResource: string
   operation: 'CREATE' | 'UPDATE' | 'DELETE'
-  /** Empty for what is in no namespace. */
+  /** Empty for cluster-scoped objects. */
   namespace: string
   labels: Record<string, string>
   user: string
@@ -34,7 +34,7 @@ export interface Form {
   kind: string
 }
 
-/** What a request is sent as; `matching` was not found out, and the API server refuses the request. */
+/** The result of matching. `refused`: a match condition failed and the request is rejected. */
 export type Call = { sent: Form } | 'not called' | 'refused'
 
 /** Resources that are served in more than one way; all others in one. */
@@ -71,7 +71,7 @@ export interface Rule {
   scope?: string
 }
 
-/** The form in which a list of rules wants a request (kubernetes-admission.md 2.2 and 2.4). */
+/** The group and version in which rules match a request: exact first, then equivalents. */
 export function formFor(
   rules: readonly Rule[],
   matchPolicy: string,
@@ -181,7 +181,7 @@ async function programOf(expression: string): Promise<Program> {
   return planned.program
 }
 
-/** Whether and how an API server calls a webhook (kubernetes-admission.md 2.2 to 2.5). */
+/** Whether and how an API server calls a webhook, by its rules, selectors and match conditions. */
 export async function callOf(webhook: Webhook, asked: Asked): Promise<Call> {
   if (!selectsNamespace(webhook.namespaceSelector, asked)) return 'not called'
   // Labels of the object are the same before and after here.

@@ -97,7 +97,7 @@ const wideRule = fc.record(
   },
   NO_SCOPE,
 )
-/** What there is in two forms. */
+/** Rules for resources that are served in two versions or groups. */
 const formRule = fc.record(
   {
     apiGroups: fc.constantFrom(['example.com'], ['*'], [''], ['events.k8s.io']),
@@ -188,7 +188,7 @@ const documentsOf = (specs: fc.Arbitrary<object>) =>
     { minLength: 1, maxLength: 6, selector: ({ name, namespace }) => `${namespace}/${name}` },
   )
 const documents = documentsOf(spec)
-/** Policies that share webhooks, about what there is in two forms. */
+/** Policies that share webhooks and match resources served in two versions or groups. */
 const converted = documentsOf(
   fc.record({
     matchConstraints: fc.record({
@@ -197,7 +197,7 @@ const converted = documentsOf(
   }),
 )
 
-/** The policies of those documents that can be loaded: some are about nothing at all. */
+/** Loads the valid documents. Some are rejected because they can never match. */
 async function loaded(texts: readonly PolicyText[]): Promise<CompiledPolicy[]> {
   const found: CompiledPolicy[] = []
   for (const [index, document] of texts.entries()) {
@@ -209,7 +209,7 @@ async function loaded(texts: readonly PolicyText[]): Promise<CompiledPolicy[]> {
   return found
 }
 
-/** What one policy says about a request when nobody else has one: in which form it wants it, and whether it then is about it. */
+/** For a policy on its own: the form in which it is sent a request, and whether it then matches. */
 async function wanted(policies: readonly CompiledPolicy[], one: Asked) {
   const [first] = policies
   if (first === undefined) throw new TypeError('no policy')
@@ -304,11 +304,11 @@ async function check(
       if (!isRefused)
         expect(evaluated[0]?.form, about).toMatchObject({ version: alone.form?.version })
     }
-    // Whoever fails closed is asked, or the API server refuses by itself.
+    // A fail-closed policy is evaluated, or the API server rejects the request itself.
     if (isFailing) expect(isRefused || evaluated.length === 1, `${about}: open`).toBe(true)
     // The API server refuses nothing that the function would have admitted.
     const mayRefuse = isFailing && policy.validationActions.includes('Deny')
-    // What conditions about namespaces leave out is not known where the others fail: that is said aloud.
+    // The API server cannot apply namespace conditions when another one fails. A note warns of it.
     const isBlind = policy.matchConditions.some(({ expression }) =>
       expression.source.includes('namespaceObject'),
     )

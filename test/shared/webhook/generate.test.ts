@@ -129,7 +129,7 @@ describe('generateWebhooks', () => {
         { name: 'f', spec: fine },
         { name: 'f', namespace: 'team-a', spec: fine },
         { name: 'f', namespace: 'team-b', spec: fine },
-        // `a` + `b-c` and `a-b` + `c` are one text in upstream's names.
+        // `a` + `b-c` and `a-b` + `c` collide in Kyverno's naming scheme.
         { name: 'b-c', namespace: 'a', spec: fine },
         { name: 'c', namespace: 'a-b', spec: fine },
       ]

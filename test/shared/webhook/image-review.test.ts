@@ -171,7 +171,7 @@ describe('serverKubeconfig', () => {
       { kind: 'url', base: 'https://[2001:db8::1]:443' },
       ['[2001:db8::1]:443'],
     ],
-    // As Go joins what has brackets with a port.
+    // Go's JoinHostPort brackets an already bracketed address again.
     [
       'an address without a port',
       { kind: 'url', base: 'https://[2001:db8::1]/v1' },

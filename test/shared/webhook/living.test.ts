@@ -4,7 +4,7 @@ import { generateWebhooks } from '#shared/webhook/generate.ts'
 import { type Asked, callOf } from './api-server.ts'
 import { compiled, POD_RULE } from './policies.ts'
 
-/** What the API server asks about while controllers and tools go on writing objects. */
+/** Which webhooks are called as controllers and tools keep updating admitted objects. */
 
 const POD = { group: '', resource: 'pods', kind: 'Pod' }
 const SET = { group: 'apps', resource: 'replicasets', kind: 'ReplicaSet' }

@@ -13,7 +13,7 @@ import { TufRepository } from '#test/fakes/tuf.ts'
 const DAY = 86_400_000
 const HOUR = 3_600_000
 const NOW = SIGNED_AT * 1000
-/** The world's timestamp authority ends a hundred hours after, its certificate authority a thousand. */
+/** The timestamp authority expires after 100 hours, the certificate authority after 1,000. */
 const TSA_ENDS = NOW + 100 * HOUR
 const CA_ENDS = NOW + 1000 * HOUR
 const PUBLIC_GOOD = 'https://tuf-repo-cdn.sigstore.dev'

@@ -301,7 +301,7 @@ describe('a queue', () => {
 describe('an EventBridge sink', () => {
   const keys = { AWS_ACCESS_KEY_ID: 'AKIDEXAMPLE', AWS_SECRET_ACCESS_KEY: 'wJalr' }
 
-  /** Calls of AWS go to a server here instead; what they were signed for is what counts. */
+  /** Redirects AWS calls to a local server. Tests check the host they were signed for. */
   async function bridge(answer: (received: Received) => object, env: Platform['env'] = keys) {
     const server = await sinkServer((response, received) =>
       response.end(JSON.stringify(answer(received))),

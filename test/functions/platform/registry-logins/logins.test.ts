@@ -697,7 +697,7 @@ describe('a secret', () => {
   })
 })
 
-/** Everything that must not be seen where it does not belong. */
+/** The secrets that must not leak. */
 function secretsOf({ clouds: { logins } }: Internet): string[] {
   return [
     AWS.secretAccessKey,

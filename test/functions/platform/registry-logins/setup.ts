@@ -37,7 +37,7 @@ export function googleKey(fields: object = {}): string {
     private_key_id: GOOGLE.keyId,
     private_key: pkcs8(),
     client_email: GOOGLE.email,
-    // Where a key file says to go is not where it is sent.
+    // The key file's URL must be ignored.
     token_uri: 'https://oauth2.googleapis.com.evil.example/token',
     universe_domain: 'googleapis.com',
     ...fields,

@@ -13,7 +13,7 @@ const ROOT = JSON.stringify(new SigstoreWorld().trustedRoot())
 const ca = mintRoot({ keyName: 'expressions ca' })
 const CA = pemOf(ca)
 const IGNORE = { insecureIgnoreTlog: true, insecureIgnoreSCT: true }
-/** Of no variable, so that nothing is noted about it. */
+/** Reads no variable, so it causes no warning. */
 const TEXT = '"a" + "b"'
 const IDENTITY = { issuer: ISSUER, subjectExpression: TEXT }
 
