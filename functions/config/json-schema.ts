@@ -1,3 +1,4 @@
+import { editDistance } from '#shared/edit-distance.ts'
 import { type Fault, unreachable } from '#shared/errors.ts'
 
 /** The subset of JSON Schema 2020-12 that `checkSchema` supports. Our schemas use nothing else. */
@@ -293,22 +294,11 @@ function kindOf(value: unknown): string {
 }
 
 function unknownKey(key: string, known: readonly string[]): string {
-  const near = known.find((name) => distance(name.toLowerCase(), key.toLowerCase()) <= 2)
+  const near = known.find((name) => isNear(name.toLowerCase(), key.toLowerCase()))
   const fix = near === undefined ? `known keys: ${known.join(', ')}` : `did you mean "${near}"?`
   return `unknown key; ${fix}`
 }
 
-/** Levenshtein distance. Results above 2 are not exact. */
-function distance(a: string, b: string): number {
-  if (Math.abs(a.length - b.length) > 2) return 3
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const swap = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1)
-      next.push(Math.min(swap, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[b.length] ?? 3
+function isNear(a: string, b: string): boolean {
+  return Math.abs(a.length - b.length) <= 2 && editDistance(a, b) <= 2
 }

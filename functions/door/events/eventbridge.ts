@@ -1,6 +1,6 @@
 import type { EventBridgeSinkConfig } from '#functions/deployment/config.ts'
 import type { AwsCredentials } from '#functions/platform/kms/aws.ts'
-import { signed } from '#functions/platform/sigv4.ts'
+import { awsDomain, signed } from '#functions/platform/sigv4.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
@@ -39,7 +39,7 @@ export function eventBridgeSink(
   { fetch, hash, now, keys, region: own }: EventBridgeOptions,
 ): Sink {
   const region = named ?? /^arn:[^:]+:events:([^:]+):/.exec(bus)?.[1] ?? own
-  const host = region === undefined ? '' : `events.${region}.${domainOf(region)}`
+  const host = region === undefined ? '' : `events.${region}.${awsDomain(region)}`
   const entryOf = (event: PolicyEvent): Entry => ({
     Time: Math.floor(Date.parse(event.time) / 1000),
     Source: source,
@@ -127,10 +127,6 @@ function refusedIn(answer: Uint8Array, count: number): Set<number> {
   } catch {
     throw new DeliveryError('answered without JSON', true)
   }
-}
-
-function domainOf(region: string): string {
-  return region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
 }
 
 function invalid(message: string): AdmissionError {

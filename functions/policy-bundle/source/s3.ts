@@ -1,6 +1,6 @@
 import type { BundleSource } from '#functions/deployment/config.ts'
 import { awsCredentials, type Platform } from '#functions/platform/ports.ts'
-import { signed } from '#functions/platform/sigv4.ts'
+import { awsDomain, signed } from '#functions/platform/sigv4.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { unavailable } from '../faults.ts'
 import type { FetchContext, StoreRequest } from './types.ts'
@@ -45,8 +45,7 @@ function addressOf(
   region: string,
 ): { origin: string; path: string } {
   const object = `/${escaped(key)}`
-  const domain = region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
-  const own = `s3.${region}.${domain}`
+  const own = `s3.${region}.${awsDomain(region)}`
   if (endpoint === undefined && !bucket.includes('.')) {
     return { origin: `https://${bucket}.${own}`, path: object }
   }

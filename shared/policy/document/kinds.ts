@@ -1,3 +1,4 @@
+import { editDistance } from '../../edit-distance.ts'
 import type { PolicyKind } from '../types.ts'
 import { addNote, type Faults, own, type Path, unsupportedValue } from './shape.ts'
 
@@ -63,27 +64,15 @@ function isDocumentKind(kind: string): kind is DocumentKind {
 /** True for a loadable kind that is misspelt, in the wrong case, or in the wrong group. */
 function isTypo(kind: string, group: string | undefined): boolean {
   if (kind === 'PolicyException' && group === OLD_GROUP) return false
-  return KINDS.some(
-    (ours) => editDistance(ours.toLowerCase(), kind.toLowerCase()) <= MAX_TYPO_EDITS,
-  )
+  return KINDS.some((ours) => isNear(ours.toLowerCase(), kind.toLowerCase()))
 }
 
 /** The largest edit distance treated as a typo. No other Kyverno kind is this close to ours. */
 const MAX_TYPO_EDITS = 3
 
-/** Levenshtein distance. Results above `MAX_TYPO_EDITS` are not exact. */
-function editDistance(from: string, to: string): number {
-  if (Math.abs(from.length - to.length) > MAX_TYPO_EDITS) return Number.POSITIVE_INFINITY
-  let row = [...to, ''].map((_, index) => index)
-  for (const [index, character] of [...from].entries()) {
-    const next = [index + 1]
-    for (const [column, other] of [...to].entries()) {
-      const [left = 0, above = 0, before = 0] = [next[column], row[column + 1], row[column]]
-      next.push(Math.min(left + 1, above + 1, before + (character === other ? 0 : 1)))
-    }
-    row = next
-  }
-  return row.at(-1) ?? 0
+function isNear(a: string, b: string): boolean {
+  if (Math.abs(a.length - b.length) > MAX_TYPO_EDITS) return false
+  return editDistance([...a], [...b]) <= MAX_TYPO_EDITS
 }
 
 /** True for a kind of policy that can be loaded. */
