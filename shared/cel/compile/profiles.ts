@@ -1,31 +1,26 @@
 import type { Profile } from '../types.ts'
 import { ADMISSION_TYPES, KYVERNO_ADMISSION_TYPES, type ObjectTypes } from './declare/admission.ts'
-import { COMPREHENSION_FUNCTIONS, LIST_FUNCTIONS, SET_FUNCTIONS } from './declare/collections.ts'
-import type { FunctionDeclaration } from './declare/declaration.ts'
-import {
-  ENCODER_FUNCTIONS,
-  MATH_FUNCTIONS,
-  REGEX_EXTENSION_FUNCTIONS,
-} from './declare/extensions.ts'
 import {
   AUTHORIZER_FUNCTIONS,
   AUTHORIZER_SELECTOR_FUNCTIONS,
   AUTHORIZER_TYPES,
-  CIDR_FUNCTIONS,
-  CIDR_MASK_FUNCTIONS,
-  FORMAT_FUNCTIONS,
-  IP_FUNCTIONS,
-  LIBRARY_TYPES,
-  listLibraryFunctions,
-  NETWORK_TYPES,
-  QUANTITY_FUNCTIONS,
-  REGEX_FUNCTIONS,
-  SEMVER_FUNCTIONS,
-  URL_FUNCTIONS,
-} from './declare/kubernetes.ts'
-import { OPTIONAL_FUNCTIONS } from './declare/optional.ts'
+} from './declare/authorizer.ts'
+import { CIDR_FUNCTIONS, CIDR_MASK_FUNCTIONS, CIDR_TYPE } from './declare/cidr.ts'
+import { COMPREHENSION_FUNCTIONS } from './declare/comprehensions.ts'
+import type { FunctionDeclaration } from './declare/declaration.ts'
+import { ENCODER_FUNCTIONS } from './declare/encoders.ts'
+import { IP_FUNCTIONS, IP_TYPE } from './declare/ip.ts'
+import { kubernetesListFunctions, LIST_EXTENSION_FUNCTIONS } from './declare/lists.ts'
+import { MATH_FUNCTIONS } from './declare/math.ts'
+import { FORMAT_TYPE, NAMED_FORMAT_FUNCTIONS } from './declare/named-formats.ts'
+import { OPTIONAL_FUNCTIONS } from './declare/optionals.ts'
+import { QUANTITY_FUNCTIONS, QUANTITY_TYPE } from './declare/quantity.ts'
+import { KUBERNETES_REGEX_FUNCTIONS, REGEX_EXTENSION_FUNCTIONS } from './declare/regexes.ts'
+import { SEMVER_FUNCTIONS, SEMVER_TYPE } from './declare/semver.ts'
+import { SET_FUNCTIONS } from './declare/sets.ts'
 import { standardFunctions } from './declare/standard.ts'
 import { stringFunctions } from './declare/strings.ts'
+import { URL_FUNCTIONS, URL_TYPE } from './declare/url.ts'
 import {
   BIND_MACROS,
   MATH_MACROS,
@@ -74,6 +69,8 @@ export interface ProfileDeclarations {
   validations: readonly Validation[]
 }
 
+const NETWORK_TYPES = [IP_TYPE, CIDR_TYPE]
+
 /** The declarations of a profile; `minor` is the version the `kubernetes` profile emulates. */
 export function libraryOf(profile: Profile, minor: number = BASELINE_MINOR): ProfileDeclarations {
   if (profile === 'spec') return SPEC
@@ -93,18 +90,18 @@ function kubernetes(minor: number): ProfileDeclarations {
       ...OPTIONAL_FUNCTIONS,
       ...stringFunctions(2),
       ...URL_FUNCTIONS,
-      ...REGEX_FUNCTIONS,
-      ...listLibraryFunctions(minor >= 37 ? 1 : 0),
+      ...KUBERNETES_REGEX_FUNCTIONS,
+      ...kubernetesListFunctions(minor >= 37 ? 1 : 0),
       ...QUANTITY_FUNCTIONS,
       ...SET_FUNCTIONS,
       ...since(30, IP_FUNCTIONS),
       ...since(30, CIDR_FUNCTIONS),
       ...AUTHORIZER_FUNCTIONS,
-      ...since(31, FORMAT_FUNCTIONS),
+      ...since(31, NAMED_FORMAT_FUNCTIONS),
       ...since(31, AUTHORIZER_SELECTOR_FUNCTIONS),
       ...since(32, COMPREHENSION_FUNCTIONS),
       ...since(33, SEMVER_FUNCTIONS),
-      ...since(34, LIST_FUNCTIONS),
+      ...since(34, LIST_EXTENSION_FUNCTIONS),
       ...since(38, CIDR_MASK_FUNCTIONS),
     ],
     macros: [
@@ -115,7 +112,7 @@ function kubernetes(minor: number): ProfileDeclarations {
     ],
     objectTypes: ADMISSION_TYPES,
     opaqueTypes: since(30, NETWORK_TYPES),
-    structTypes: [...LIBRARY_TYPES, ...AUTHORIZER_TYPES],
+    structTypes: [URL_TYPE, QUANTITY_TYPE, SEMVER_TYPE, FORMAT_TYPE, ...AUTHORIZER_TYPES],
     validations: ['literals', 'homogeneous', 'format'],
   }
 }
@@ -139,7 +136,7 @@ const SPEC: ProfileDeclarations = {
     ...standardFunctions(true),
     ...OPTIONAL_FUNCTIONS,
     ...stringFunctions(4),
-    ...LIST_FUNCTIONS,
+    ...LIST_EXTENSION_FUNCTIONS,
     ...SET_FUNCTIONS,
     ...COMPREHENSION_FUNCTIONS,
     ...MATH_FUNCTIONS,

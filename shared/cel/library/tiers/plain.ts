@@ -1,7 +1,8 @@
 import type { Library } from '../../run/implementation.ts'
-import { mapInsert } from '../maps.ts'
+import { mapInsert } from '../comprehensions.ts'
+import { plainConversions } from '../conversions-plain.ts'
 import { optionals } from '../optionals.ts'
-import { members, plainConversions } from '../std.ts'
+import { stringPredicates } from '../string-predicates.ts'
 
 /**
  * The smallest tier, which is always loaded and enough for many policies. A tier is a set of
@@ -9,7 +10,7 @@ import { members, plainConversions } from '../std.ts'
  */
 export const plainLibrary: Library = {
   ...plainConversions,
-  ...members,
+  ...stringPredicates,
   ...optionals,
   ...mapInsert,
 }

@@ -7,12 +7,10 @@ import {
   int,
   type Library,
   overload,
-  regexOverload,
   string,
   timestamp,
   uint,
 } from '../run/implementation.ts'
-import type { Regex } from '../types.ts'
 import { type CelValue, TypeValue, typeName } from '../values.ts'
 
 const same = <T extends CelValue>(value: T): T => value
@@ -32,21 +30,4 @@ export const plainConversions: Library = {
   timestamp_to_timestamp: overload('timestamp', [timestamp], same),
   type: overload('type', [any], (value) => new TypeValue(typeName(value))),
   uint64_to_uint64: overload('uint', [uint], same),
-}
-
-const matching = regexOverload(
-  'matches',
-  [string, string],
-  (text: string, pattern: Regex) => pattern.test(text),
-  { eager: true },
-)
-
-export const members: Library = {
-  contains_string: overload('contains', [string, string], (text, part) => text.includes(part)),
-  ends_with_string: overload('endsWith', [string, string], (text, end) => text.endsWith(end)),
-  starts_with_string: overload('startsWith', [string, string], (text, start) =>
-    text.startsWith(start),
-  ),
-  matches: matching,
-  matches_string: matching,
 }

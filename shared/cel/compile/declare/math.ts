@@ -67,29 +67,3 @@ export const MATH_FUNCTIONS: readonly FunctionDeclaration[] = [
   shift('bitShiftLeft'),
   shift('bitShiftRight'),
 ]
-
-export const ENCODER_FUNCTIONS: readonly FunctionDeclaration[] = [
-  fn('base64.encode', overload('base64_encode_bytes', ['bytes'], 'string')),
-  fn('base64.decode', overload('base64_decode_string', ['string'], 'bytes')),
-]
-
-/** cel-go's `regex.*` extension, as opposed to the API server's `find` and `findAll`. */
-export const REGEX_EXTENSION_FUNCTIONS: readonly FunctionDeclaration[] = [
-  fn(
-    'regex.extract',
-    overload('regex_extract_string_string', ['string', 'string'], 'optional_type(string)'),
-  ),
-  fn(
-    'regex.extractAll',
-    overload('regex_extractAll_string_string', ['string', 'string'], 'list(string)'),
-  ),
-  fn(
-    'regex.replace',
-    overload('regex_replaceAll_string_string_string', ['string', 'string', 'string'], 'string'),
-    overload(
-      'regex_replaceCount_string_string_string_int',
-      ['string', 'string', 'string', 'int'],
-      'string',
-    ),
-  ),
-]

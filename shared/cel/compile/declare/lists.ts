@@ -19,7 +19,7 @@ function runtimeName(type: (typeof COMPARABLE)[number]): string {
 }
 
 /** cel-go's list library at version 3. */
-export const LIST_FUNCTIONS: readonly FunctionDeclaration[] = [
+export const LIST_EXTENSION_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('slice', member('list_slice', ['list(T)', 'int', 'int'], 'list(T)')),
   fn(
     'flatten',
@@ -47,18 +47,21 @@ export const LIST_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('distinct', member('list_distinct', ['list(T)'], 'list(T)')),
 ]
 
-/** cel-go's set library. */
-export const SET_FUNCTIONS: readonly FunctionDeclaration[] = [
-  fn('sets.contains', overload('list_sets_contains_list', ['list(T)', 'list(T)'], 'bool')),
-  fn('sets.equivalent', overload('list_sets_equivalent_list', ['list(T)', 'list(T)'], 'bool')),
-  fn('sets.intersects', overload('list_sets_intersects_list', ['list(T)', 'list(T)'], 'bool')),
-]
+const SUMMABLE = ['int', 'uint', 'double', 'duration'] as const
 
-/** The internal function that `transformMap` and `transformMapEntry` expand to. */
-export const COMPREHENSION_FUNCTIONS: readonly FunctionDeclaration[] = [
-  fn(
-    'cel.@mapInsert',
-    overload('@mapInsert_map_key_value', ['map(K, V)', 'K', 'V'], 'map(K, V)'),
-    overload('@mapInsert_map_map', ['map(K, V)', 'map(K, V)'], 'map(K, V)'),
-  ),
-]
+/** The API server's list library; `includes` is in version 1. */
+export function kubernetesListFunctions(version: 0 | 1): readonly FunctionDeclaration[] {
+  const each = (types: readonly string[], id: (type: string) => string, result?: string) =>
+    types.map((type) => member(id(type), [`list(${type})`], result ?? type))
+  return [
+    fn('isSorted', ...each(COMPARABLE, (type) => `list_${type}_is_sorted_bool`, 'bool')),
+    fn('sum', ...each(SUMMABLE, (type) => `list_${type}_sum_${type}`)),
+    fn('max', ...each(COMPARABLE, (type) => `list_${type}_max_${type}`)),
+    fn('min', ...each(COMPARABLE, (type) => `list_${type}_min_${type}`)),
+    fn('indexOf', member('list_a_index_of_int', ['list(A)', 'A'], 'int')),
+    fn('lastIndexOf', member('list_a_last_index_of_int', ['list(A)', 'A'], 'int')),
+    ...(version < 1
+      ? []
+      : [fn('includes', member('list_includes_dyn_dyn', ['dyn', 'dyn'], 'bool'))]),
+  ]
+}
