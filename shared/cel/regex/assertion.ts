@@ -31,7 +31,7 @@ export function assertionsAt(text: string, at: number): number {
  * The representative of a character's class for assertions: newline, `a` for word characters, a
  * space for the rest.
  */
-export function likeness(rune: number): number {
+export function representativeOf(rune: number): number {
   if (rune === NONE || rune === NEWLINE) return rune
   return isWord(rune) ? 97 : 32
 }
@@ -40,7 +40,7 @@ export function likeness(rune: number): number {
 export const WORD: Ranges = [48, 57, 65, 90, 95, 95, 97, 122]
 
 /** The ranges that assertions distinguish from other characters. */
-export const TOLD_APART: Ranges = [NEWLINE, NEWLINE, ...WORD]
+export const ASSERTION_RANGES: Ranges = [NEWLINE, NEWLINE, ...WORD]
 
 function isWord(rune: number): boolean {
   return includes(WORD, rune)

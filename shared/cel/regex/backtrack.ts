@@ -1,43 +1,43 @@
 import { assertionsAt } from './assertion.ts'
+import type { Slots } from './pike-vm.ts'
+import { type Prefilter, prefilterOf } from './prefilter.ts'
 import { ASSERT, CAPTURE, MATCH, type RegexProgram, RUNE, SPLIT } from './program.ts'
 import { includes } from './ranges.ts'
-import type { Slots } from './search.ts'
-import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
 
 /** The size of the visited set in (instruction, position) pairs: 4 KB, cleared for every search. */
 const MAX_PAIRS = 1 << 15
 
 /** True when the visited set is large enough for this program and input. */
-export function isShort({ ops }: RegexProgram, text: string): boolean {
+export function fitsBacktracker({ ops }: RegexProgram, text: string): boolean {
   return ops.length * (text.length + 1) <= MAX_PAIRS
 }
 
 /**
- * A bounded backtracker. It finds the same match as the `Searcher`, faster on small programs and
+ * A bounded backtracker. It finds the same match as the `PikeVm`, faster on small programs and
  * inputs, and stays linear by visiting each (instruction, position) pair at most once.
  */
 export class Backtracker {
   /** Instructions visited. */
   steps = 0
   readonly #program: RegexProgram
-  readonly #starts: Starts
+  readonly #nextStart: Prefilter
   /** One bit for each (instruction, position) pair already tried. */
   #visited = new Uint32Array(0)
   /**
    * Pairs of (position, pc) still to try, or (saved value, -1 - slot) to restore a capture slot.
    */
-  readonly #left: number[] = []
+  readonly #stack: number[] = []
 
   constructor(program: RegexProgram) {
     this.#program = program
-    this.#starts = startsOf(program)
+    this.#nextStart = prefilterOf(program)
   }
 
-  /** The leftmost match at or after `from`, if any. The input must satisfy `isShort`. */
+  /** The leftmost match at or after `from`, if any. The input must satisfy `fitsBacktracker`. */
   find(text: string, from: number): Slots | undefined {
     const { ops, anchored, slots } = this.#program
-    let at = anchored && from > 0 ? -1 : this.#starts(text, from)
+    let at = anchored && from > 0 ? -1 : this.#nextStart(text, from)
     if (at < 0) return undefined
     const words = (ops.length * (text.length + 1) + 31) >> 5
     if (this.#visited.length < words) this.#visited = new Uint32Array(words)
@@ -46,7 +46,7 @@ export class Backtracker {
     while (at >= 0 && at <= text.length && (at === 0 || !anchored)) {
       found[0] = at
       if (this.#matches(text, at, found)) return found
-      at = this.#starts(text, at + unitsOf(runeAt(text, at)))
+      at = this.#nextStart(text, at + unitsOf(runeAt(text, at)))
     }
     return undefined
   }
@@ -55,15 +55,15 @@ export class Backtracker {
   #matches(text: string, from: number, found: number[]): boolean {
     const { ops, outs, args, sets, start } = this.#program
     const visited = this.#visited
-    const left = this.#left
+    const stack = this.#stack
     const width = text.length + 1
     let steps = 0
-    left[0] = from
-    left[1] = start
+    stack[0] = from
+    stack[1] = start
     // The array is reused without shrinking; entries from `size` on are stale.
     for (let size = 2; size > 0; ) {
-      let pc = left[--size] ?? 0
-      let at = left[--size] ?? 0
+      let pc = stack[--size] ?? 0
+      let at = stack[--size] ?? 0
       if (pc < 0) {
         found[-1 - pc] = at
         continue
@@ -79,11 +79,11 @@ export class Backtracker {
         const arg = args[pc] ?? 0
         pc = outs[pc] ?? 0
         if (op === SPLIT) {
-          left[size++] = at
-          left[size++] = arg
+          stack[size++] = at
+          stack[size++] = arg
         } else if (op === CAPTURE) {
-          left[size++] = found[arg] ?? -1
-          left[size++] = -1 - arg
+          stack[size++] = found[arg] ?? -1
+          stack[size++] = -1 - arg
           found[arg] = at
         } else if (op === ASSERT) {
           if ((arg & ~assertionsAt(text, at)) !== 0) break

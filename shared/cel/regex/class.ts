@@ -1,6 +1,6 @@
+import { perlClass, posixClass } from './ascii-classes.ts'
+import { folded } from './case-fold.ts'
 import { escapedRune } from './escape.ts'
-import { folded } from './fold.ts'
-import { perlClass, posixClass } from './named.ts'
 import { negate, normalise, type Ranges } from './ranges.ts'
 import { BAD_RANGE, type PatternCursor, refuse } from './syntax.ts'
 import { property } from './unicode.ts'

@@ -1,14 +1,14 @@
 import type { Regex } from '../types.ts'
-import { Automaton } from './automaton.ts'
-import { Backtracker, isShort } from './backtrack.ts'
+import { Backtracker, fitsBacktracker } from './backtrack.ts'
+import { Dfa } from './dfa.ts'
 import { parse } from './parse.ts'
+import { PikeVm, type Slots } from './pike-vm.ts'
 import { compileProgram, type RegexProgram } from './program.ts'
 import { parseReplacement } from './replacement.ts'
-import { Searcher, type Slots } from './search.ts'
 import { refuse, runeAt, TOO_LARGE, unitsOf } from './syntax.ts'
 
 /** The number of `test` calls on short inputs before a DFA is built. */
-const FEW = 4
+const TESTS_BEFORE_DFA = 4
 /** The most capture slots that all threads may need at once: 32 MB. */
 const MAX_SLOTS = 1 << 23
 
@@ -25,7 +25,7 @@ export function compileRegex(pattern: string): Regex {
     groups,
     test: testOf(program, finder),
     matches: (text, limit) =>
-      allMatches(finder(text), text, limit).map((slots) => pieces(text, slots)),
+      allMatches(finder(text), text, limit).map((slots) => submatches(text, slots)),
     replace(text, replacement, limit) {
       const found = allMatches(finder(text), text, limit)
       if (found.length === 0) return text
@@ -33,7 +33,7 @@ export function compileRegex(pattern: string): Regex {
       let out = ''
       let at = 0
       for (const slots of found) {
-        const match = pieces(text, slots)
+        const match = submatches(text, slots)
         out += text.slice(at, slots[0])
         for (const part of parts) out += typeof part === 'string' ? part : (match[part] ?? '')
         at = slots[1] ?? 0
@@ -43,19 +43,19 @@ export function compileRegex(pattern: string): Regex {
   }
 }
 
-type Finder = Backtracker | Searcher
+type Finder = Backtracker | PikeVm
 
 /** Picks the matcher for an input; each is created on first use. */
 function finderOf(program: RegexProgram): (text: string) => Finder {
   let backtracker: Backtracker | undefined
-  let searcher: Searcher | undefined
+  let pikeVm: PikeVm | undefined
   return (text) => {
-    if (isShort(program, text)) {
+    if (fitsBacktracker(program, text)) {
       backtracker ??= new Backtracker(program)
       return backtracker
     }
-    searcher ??= new Searcher(program)
-    return searcher
+    pikeVm ??= new PikeVm(program)
+    return pikeVm
   }
 }
 
@@ -65,13 +65,14 @@ function testOf(
 ): (text: string) => boolean {
   const { prefix, isLiteral } = program
   if (isLiteral) return (text) => text.includes(prefix)
-  let automaton: Automaton | undefined
+  let dfa: Dfa | undefined
   let tests = 0
   return (text) => {
     // Building a DFA pays off only when it is reused.
-    if (tests++ < FEW && isShort(program, text)) return finder(text).find(text, 0) !== undefined
-    automaton ??= new Automaton(program)
-    return automaton.test(text)
+    if (tests++ < TESTS_BEFORE_DFA && fitsBacktracker(program, text))
+      return finder(text).find(text, 0) !== undefined
+    dfa ??= new Dfa(program)
+    return dfa.test(text)
   }
 }
 
@@ -92,7 +93,7 @@ function allMatches(finder: Finder, text: string, limit = Number.POSITIVE_INFINI
 }
 
 /** The substrings of a match and its groups. */
-function pieces(text: string, slots: Slots): (string | undefined)[] {
+function submatches(text: string, slots: Slots): (string | undefined)[] {
   const out: (string | undefined)[] = []
   for (let slot = 0; slot < slots.length; slot += 2) {
     const from = slots[slot] ?? -1

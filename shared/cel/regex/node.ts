@@ -1,4 +1,4 @@
-import { foldings } from './fold.ts'
+import { foldings } from './case-fold.ts'
 import { normalise, type Ranges } from './ranges.ts'
 import { refuse, TOO_LARGE } from './syntax.ts'
 
@@ -161,7 +161,7 @@ function singleOf(node: RegexNode): Ranges | undefined {
 }
 
 /** True when the product of nested repetition counts is within Go's limit. */
-export function isBearable(node: RegexNode, copies = MAX_COPIES): boolean {
+export function isWithinRepeatLimit(node: RegexNode, copies = MAX_COPIES): boolean {
   let left = copies
   if (node.op === 'repeat') {
     if (node.max === 0) return true
@@ -169,6 +169,6 @@ export function isBearable(node: RegexNode, copies = MAX_COPIES): boolean {
     if (times > left) return false
     if (times > 0) left = Math.floor(left / times)
   }
-  if ('subs' in node) return node.subs.every((sub) => isBearable(sub, left))
-  return 'sub' in node ? isBearable(node.sub, left) : true
+  if ('subs' in node) return node.subs.every((sub) => isWithinRepeatLimit(sub, left))
+  return 'sub' in node ? isWithinRepeatLimit(node.sub, left) : true
 }

@@ -1,7 +1,7 @@
 import * as assertion from './assertion.ts'
 import { bracketClass, escapedClass } from './class.ts'
 import { escapedRune, seesDigit } from './escape.ts'
-import { isBearable, NodeFactory, type RegexNode } from './node.ts'
+import { isWithinRepeatLimit, NodeFactory, type RegexNode } from './node.ts'
 import { includes, MAX_RUNE } from './ranges.ts'
 import { BAD_COUNT, BAD_NAME, PatternCursor, refuse, runeAt } from './syntax.ts'
 
@@ -19,7 +19,7 @@ const DOT_ALL = 4
 const SWAP_GREED = 8
 
 /** A group that is still open, the whole pattern being the outermost. */
-interface Open {
+interface OpenGroup {
   /** 0 when it captures nothing. */
   group: number
   /** The flags to restore when the group closes. */
@@ -41,9 +41,9 @@ export function parse(pattern: string): Parsed {
 
 class Parser extends PatternCursor {
   readonly #make: NodeFactory
-  readonly #outer: Open[] = []
+  readonly #outer: OpenGroup[] = []
   #flags = 0
-  #open: Open = { group: 0, flags: 0, alternatives: [], sequence: [] }
+  #open: OpenGroup = { group: 0, flags: 0, alternatives: [], sequence: [] }
   #groups = 0
   /** The range of the last repetition operator, which another must not directly follow. */
   #repeated = 0
@@ -70,12 +70,12 @@ class Parser extends PatternCursor {
     else if (char === '(') this.#group()
     else if (char === '[') this.#push(this.#make.class(bracketClass(this, this.#fold)))
     else if (char === '\\') this.#escape(this.text.charAt(this.at + 1))
-    else if (this.#sign(char)) this.at++
+    else if (this.#metacharacter(char)) this.at++
     else this.#literal(this.rune())
   }
 
   /** Handles a one-character metacharacter; false for a literal character. */
-  #sign(char: string): boolean {
+  #metacharacter(char: string): boolean {
     const multiline = (this.#flags & MULTILINE) !== 0
     if (char === '^') this.#assert(multiline ? assertion.BEGIN_LINE : assertion.BEGIN_TEXT)
     else if (char === '$') this.#assert(multiline ? assertion.END_LINE : assertion.END_TEXT)
@@ -144,7 +144,7 @@ class Parser extends PatternCursor {
     const sub =
       this.#open.sequence.pop() ?? refuse('missing argument to repetition operator', this.since(at))
     const node = this.#make.repeat(sub, min, max, lazy)
-    if ((min > 1 || max > 1) && !isBearable(node)) refuse(BAD_COUNT, this.since(at))
+    if ((min > 1 || max > 1) && !isWithinRepeatLimit(node)) refuse(BAD_COUNT, this.since(at))
     this.#push(node)
     this.#repeated = at
     this.#repeatedTo = this.at

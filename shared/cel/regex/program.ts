@@ -1,5 +1,5 @@
 import { BEGIN_TEXT } from './assertion.ts'
-import { foldings } from './fold.ts'
+import { foldings } from './case-fold.ts'
 import type { RegexNode } from './node.ts'
 import { includes, type Ranges } from './ranges.ts'
 
@@ -35,7 +35,7 @@ export interface RegexProgram {
 }
 
 /** True when the RUNE or SET instruction at `pc` matches the character. */
-export function takes({ ops, args, sets }: RegexProgram, pc: number, rune: number): boolean {
+export function matchesRune({ ops, args, sets }: RegexProgram, pc: number, rune: number): boolean {
   const arg = args[pc] ?? 0
   return ops[pc] === RUNE ? arg === rune : includes(sets[arg] ?? [], rune)
 }
@@ -47,7 +47,7 @@ export function compileProgram(node: RegexNode, groups: number): RegexProgram {
   const emitter = new Emitter()
   const start = emitter.emit(node, emitter.add(MATCH, 0, 0))
   const { ops, outs, args, sets } = emitter
-  const { pc, prefix, anchored } = beginning(emitter, start)
+  const { pc, prefix, anchored } = literalPrefix(emitter, start)
   return {
     ops,
     outs,
@@ -141,8 +141,8 @@ class Emitter {
   #loop(sub: RegexNode, optional: boolean, lazy: boolean, next: number): number {
     const split = this.add(SPLIT, next, next)
     const body = this.emit(sub, split)
-    const way = lazy ? this.args : this.outs
-    way[split] = body
+    const branch = lazy ? this.args : this.outs
+    branch[split] = body
     if (!optional) return body
     return sub.nullable ? this.#split(body, next, lazy) : split
   }
@@ -153,13 +153,13 @@ class Emitter {
 }
 
 /** The literal prefix of every match, the pc after it, and whether the program is anchored. */
-function beginning({ ops, outs, args }: Emitter, start: number) {
+function literalPrefix({ ops, outs, args }: Emitter, start: number) {
   let pc = start
   const next = () => outs[pc] ?? 0
   while (ops[pc] === CAPTURE) pc = next()
   const anchored = ops[pc] === ASSERT && args[pc] === BEGIN_TEXT
   let prefix = ''
-  while (ops[pc] === RUNE && isWhole(args[pc] ?? 0)) {
+  while (ops[pc] === RUNE && isSafeInPrefix(args[pc] ?? 0)) {
     prefix += String.fromCodePoint(args[pc] ?? 0)
     pc = next()
   }
@@ -170,6 +170,6 @@ function beginning({ ops, outs, args }: Emitter, start: number) {
  * False for surrogates and U+FFFD, which a string search would not match the way `runeAt` decodes
  * them.
  */
-function isWhole(rune: number): boolean {
+function isSafeInPrefix(rune: number): boolean {
   return rune < 0xd800 || (rune > 0xdfff && rune !== 0xfffd)
 }

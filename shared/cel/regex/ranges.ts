@@ -59,11 +59,11 @@ export function lastNotAbove(sorted: Ranges, rune: number): number {
 }
 
 /** Up to this many numbers, a linear scan is faster than binary search. */
-const FEW = 16
+const MAX_LINEAR_SCAN = 16
 
 /** True when the rune is in one of the ranges. */
 export function includes(ranges: Ranges, rune: number): boolean {
-  if (ranges.length > FEW) {
+  if (ranges.length > MAX_LINEAR_SCAN) {
     const at = lastNotAbove(ranges, rune)
     // An even index is the start of a range; an odd one is its inclusive end.
     return at >= 0 && (at % 2 === 0 || ranges[at] === rune)

@@ -13,11 +13,11 @@ const ADDED =
  * Ranges with uniform properties, encoded like `ADDED`: ideographs, syllables, surrogates, private
  * use and unassigned code points.
  */
-const ALIKE =
+const UNIFORM =
   'a9s.533 1t.g73 2dd.8mb 2l.1kv 1.4xr 7pd.pl bv.217 35.tr 1d.333 g8.6ns 1kx.4qf 102.6w6 lp.1s3 dfl.wyn x.37d 6f.4g1 f.5rk 2ta.15t 1.3t6 6.38f 3bl.f5vk e8.1e67 1.1ekd 3.1ekd'
 
 /** Runes whose category has changed since Unicode 15.0. */
-const MOVED: readonly [rune: number, was: readonly string[], became: string][] = [
+const RECATEGORISED: readonly [rune: number, was: readonly string[], became: string][] = [
   [0x295, ['Ll', 'LC'], 'Lo'],
   [0x1171e, ['Mn'], 'Mc'],
 ]
@@ -46,7 +46,7 @@ const known = new Map<string, Ranges>()
 export function property(name: string): Ranges | undefined {
   const found = known.get(name)
   if (found !== undefined) return found
-  const ranges = special(plain(name)) ?? category(plain(name)) ?? script(name)
+  const ranges = special(canonical(name)) ?? category(canonical(name)) ?? script(name)
   if (ranges !== undefined && known.size < 256) known.set(name, ranges)
   return ranges
 }
@@ -59,7 +59,7 @@ function special(name: string): Ranges | undefined {
 }
 
 /** Lower-cases a name and strips its separators. */
-function plain(name: string): string {
+function canonical(name: string): string {
   let out = ''
   for (const char of name) {
     if (!'_- '.includes(char)) out += char >= 'A' && char <= 'Z' ? char.toLowerCase() : char
@@ -69,14 +69,14 @@ function plain(name: string): string {
 
 function category(name: string): Ranges | undefined {
   const names = CATEGORIES.split(' ').map((entry) => entry.split('='))
-  const code = names.find((others) => others.some((other) => plain(other) === name))?.[0]
+  const code = names.find((others) => others.some((other) => canonical(other) === name))?.[0]
   if (code === undefined) return undefined
   const now = native(`gc=${code}`)
   let then =
     code === 'C' || code === 'Cn'
       ? normalise([...now, ...unpack(ADDED)])
       : without(now, unpack(ADDED))
-  for (const [rune, was, became] of MOVED) {
+  for (const [rune, was, became] of RECATEGORISED) {
     if (was.includes(code)) then = normalise([...then, rune, rune])
     if (code === became) then = without(then, [rune, rune])
   }
@@ -88,7 +88,7 @@ function category(name: string): Ranges | undefined {
  * (`Old_Italic`). Go 1.25 lost the latter, a regression that is not reproduced here.
  */
 function script(name: string): Ranges | undefined {
-  const one = plain(name)
+  const one = canonical(name)
   for (const each of [one.slice(0, 1).toUpperCase() + one.slice(1), name]) {
     if (!isName(each) || each === 'Unknown' || (each.length === 4 && !SHORT_SCRIPTS.includes(each)))
       continue
@@ -106,16 +106,16 @@ function isName(name: string): boolean {
 
 let everyRune: string | undefined
 
-/** A string of all runes in order, with each `ALIKE` range represented by its last rune. */
-function everything(): string {
+/** A string of all runes in order, with each `UNIFORM` range represented by its last rune. */
+function allRunes(): string {
   if (everyRune !== undefined) return everyRune
   everyRune = ''
   const chunk: number[] = []
-  const alike = unpack(ALIKE)
+  const uniform = unpack(UNIFORM)
   let next = 0
   for (let rune = 0; rune <= MAX_RUNE; rune++) {
-    if (rune === alike[next]) {
-      rune = alike[next + 1] ?? rune
+    if (rune === uniform[next]) {
+      rune = uniform[next + 1] ?? rune
       next += 2
     }
     // Convert in chunks to stay below the limit on call arguments.
@@ -137,14 +137,14 @@ function native(name: string): Ranges {
   } catch {
     return []
   }
-  const alike = unpack(ALIKE)
+  const uniform = unpack(UNIFORM)
   const out: number[] = []
-  for (const [run] of everything().matchAll(runs)) {
+  for (const [run] of allRunes().matchAll(runs)) {
     const first = run.codePointAt(0) ?? 0
     const end = run.codePointAt(run.length - 2) ?? 0
-    const stretch = alike.indexOf(first)
+    const stretch = uniform.indexOf(first)
     out.push(
-      stretch < 0 ? first : (alike[stretch - 1] ?? 0),
+      stretch < 0 ? first : (uniform[stretch - 1] ?? 0),
       end > 0xffff ? end : run.charCodeAt(run.length - 1),
     )
   }

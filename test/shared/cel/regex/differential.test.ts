@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { RE2JS } from 're2js'
 import { describe, expect, test } from 'vitest'
-import { Automaton } from '#shared/cel/regex/automaton.ts'
+import { Dfa } from '#shared/cel/regex/dfa.ts'
 import { compileRegex } from '#shared/cel/regex/engine.ts'
 import { parse } from '#shared/cel/regex/parse.ts'
+import { PikeVm } from '#shared/cel/regex/pike-vm.ts'
 import { compileProgram } from '#shared/cel/regex/program.ts'
-import { Searcher } from '#shared/cel/regex/search.ts'
 import type { Regex } from '#shared/cel/types.ts'
 
 /**
@@ -171,12 +171,12 @@ describe('beside another RE2', () => {
         if (!('value' in compiled)) return
         const { node, groups } = parse(each)
         const program = compileProgram(node, groups)
-        const automaton = new Automaton(program)
-        const searcher = new Searcher(program)
+        const dfa = new Dfa(program)
+        const pikeVm = new PikeVm(program)
         for (const one of [...all, ...all]) {
           const [first] = compiled.value.matches(one, 1)
-          const slots = searcher.find(one, 0)
-          expect(automaton.test(one)).toBe(first !== undefined)
+          const slots = pikeVm.find(one, 0)
+          expect(dfa.test(one)).toBe(first !== undefined)
           expect(slots && pieces(one, slots)).toEqual(first)
         }
       }),

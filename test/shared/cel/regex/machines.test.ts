@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { Automaton } from '#shared/cel/regex/automaton.ts'
 import { Backtracker } from '#shared/cel/regex/backtrack.ts'
+import { Dfa } from '#shared/cel/regex/dfa.ts'
 import { parse } from '#shared/cel/regex/parse.ts'
+import { PikeVm } from '#shared/cel/regex/pike-vm.ts'
 import { compileProgram, type RegexProgram } from '#shared/cel/regex/program.ts'
-import { Searcher } from '#shared/cel/regex/search.ts'
 
 function program(pattern: string): RegexProgram {
   const { node, groups } = parse(pattern)
@@ -30,12 +30,12 @@ describe('steps grow with the text as the text does, and are never more than ins
     // Every repeated visit to an instruction directly follows a first visit to another.
     const most = (text: string) => 3 * size * (text.length + 1)
     for (const text of [textOf(240), textOf(4800)]) {
-      const automaton = new Automaton(compiled)
-      expect(automaton.test(text)).toBe(false)
-      expect(automaton.steps).toBeLessThanOrEqual(most(text))
-      const searcher = new Searcher(compiled)
-      expect(searcher.find(text, 0)).toBeUndefined()
-      expect(searcher.steps).toBeLessThanOrEqual(most(text))
+      const dfa = new Dfa(compiled)
+      expect(dfa.test(text)).toBe(false)
+      expect(dfa.steps).toBeLessThanOrEqual(most(text))
+      const pikeVm = new PikeVm(compiled)
+      expect(pikeVm.find(text, 0)).toBeUndefined()
+      expect(pikeVm.steps).toBeLessThanOrEqual(most(text))
     }
     const short = textOf(240)
     const backtracker = new Backtracker(compiled)
@@ -44,22 +44,22 @@ describe('steps grow with the text as the text does, and are never more than ins
   })
 
   test('an automaton that has been through a text takes no more steps for it', () => {
-    const automaton = new Automaton(program('(a|b)*c[d-f]+'))
-    expect(automaton.test('ababc')).toBe(false)
-    const { steps } = automaton
-    expect(automaton.test('ababc')).toBe(false)
-    expect(automaton.steps).toBe(steps)
+    const dfa = new Dfa(program('(a|b)*c[d-f]+'))
+    expect(dfa.test('ababc')).toBe(false)
+    const { steps } = dfa
+    expect(dfa.test('ababc')).toBe(false)
+    expect(dfa.steps).toBe(steps)
   })
 
   test('an automaton that would have very many states forgets, and is still right and linear', () => {
     // One state for each of 2^16 histories.
     const compiled = program('(?:a|b)*a(?:a|b){16}c')
-    const automaton = new Automaton(compiled)
+    const dfa = new Dfa(compiled)
     let text = ''
     for (let i = 1; text.length < 24_000; i = (i * 48271) % 2147483647) text += i % 2 ? 'a' : 'b'
-    expect(automaton.test(text)).toBe(false)
-    expect(automaton.test(`${text}a${'b'.repeat(16)}c`)).toBe(true)
-    expect(automaton.steps).toBeLessThanOrEqual(3 * compiled.ops.length * 2 * text.length)
+    expect(dfa.test(text)).toBe(false)
+    expect(dfa.test(`${text}a${'b'.repeat(16)}c`)).toBe(true)
+    expect(dfa.steps).toBeLessThanOrEqual(3 * compiled.ops.length * 2 * text.length)
   })
 })
 
@@ -72,9 +72,9 @@ describe('a long text gives what a short one gives', () => {
   ])('%s', (_, pattern, text) => {
     const compiled = program(pattern)
     const before = '- '.repeat(30_000)
-    expect(new Automaton(compiled).test(before + text)).toBe(true)
+    expect(new Dfa(compiled).test(before + text)).toBe(true)
     const short = Array.from(new Backtracker(compiled).find(text, 0) ?? [])
-    expect(Array.from(new Searcher(compiled).find(before + text, 0) ?? [])).toEqual(
+    expect(Array.from(new PikeVm(compiled).find(before + text, 0) ?? [])).toEqual(
       short.map((at) => (at < 0 ? at : at + before.length)),
     )
     expect(short.slice(0, 2)).toEqual([0, text.length])

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { folded, foldings } from '#shared/cel/regex/fold.ts'
+import { folded, foldings } from '#shared/cel/regex/case-fold.ts'
 import type { Ranges } from '#shared/cel/regex/ranges.ts'
 import { property } from '#shared/cel/regex/unicode.ts'
 import { CASED, CATEGORIES, FOLDED, SCRIPTS } from './unicode-facts.ts'

@@ -1,14 +1,14 @@
-import { assertionsBetween, likeness, NONE, TOLD_APART } from './assertion.ts'
-import { ASSERT, CAPTURE, MATCH, type RegexProgram, RUNE, SPLIT, takes } from './program.ts'
+import { ASSERTION_RANGES, assertionsBetween, NONE, representativeOf } from './assertion.ts'
+import { type Prefilter, prefilterOf } from './prefilter.ts'
+import { ASSERT, CAPTURE, MATCH, matchesRune, type RegexProgram, RUNE, SPLIT } from './program.ts'
 import { grown, lastNotAbove } from './ranges.ts'
-import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
 
 /**
  * The size of the state cache in numbers (transitions and states), about 1 MB. When it is full, it
  * is reset and matching continues.
  */
-const MAX_KEPT = 1 << 18
+const MAX_CACHE_SIZE = 1 << 18
 
 /** A transition is a state number (from 1), one of these, or 0 if not yet computed. */
 const DEAD = -1
@@ -25,11 +25,11 @@ type State = readonly number[]
  * A lazily built DFA over character classes that tests whether a program matches anywhere. A
  * character takes constant time on a cached transition, and time linear in the program otherwise.
  */
-export class Automaton {
+export class Dfa {
   /** Instructions visited while building states. */
   steps = 0
   readonly #program: RegexProgram
-  readonly #starts: Starts
+  readonly #nextStart: Prefilter
   /** First character of every class, in order. */
   readonly #classes: readonly number[]
   /** Class by ASCII character. */
@@ -41,17 +41,17 @@ export class Automaton {
   #states: State[] = []
   #numbers = new Map<string, number>()
   #rows = new Int32Array(0)
-  #kept = 0
+  #cacheSize = 0
 
   constructor(program: RegexProgram) {
     this.#program = program
-    this.#starts = startsOf(program)
+    this.#nextStart = prefilterOf(program)
     this.#classes = classesOf(program)
     this.#width = this.#classes.length + 1
     this.#ascii = new Uint16Array(128)
     for (let rune = 0; rune < 128; rune++) this.#ascii[rune] = lastNotAbove(this.#classes, rune)
     this.#marks = new Int32Array(program.ops.length)
-    this.#forget()
+    this.#reset()
   }
 
   /** True when the program matches somewhere in the text. */
@@ -62,7 +62,7 @@ export class Automaton {
     let state = START
     // Skipping ahead loses the previous character, which assertions need unless a prefix comes
     // first.
-    let at = hasAsserts && prefix === '' ? 0 : this.#starts(text, 0)
+    let at = hasAsserts && prefix === '' ? 0 : this.#nextStart(text, 0)
     if (at < 0) return false
     while (at < text.length) {
       let rune = text.charCodeAt(at)
@@ -80,28 +80,30 @@ export class Automaton {
   #build(number: number, rune: number, column: number): number {
     const states = this.#states
     const next = this.#follow(states[number] ?? [], rune)
-    const to = typeof next === 'number' ? next : this.#number(next, likeness(rune))
+    const to = typeof next === 'number' ? next : this.#intern(next, representativeOf(rune))
     if (states === this.#states) this.#rows[number * this.#width + column] = to
     return to
   }
 
   /** The pcs reached from a state by consuming `rune`. */
-  #follow([before = NONE, ...left]: State, rune: number): number[] | typeof DEAD | typeof MATCHED {
+  #follow([before = NONE, ...stack]: State, rune: number): number[] | typeof DEAD | typeof MATCHED {
     const { ops, outs, args, hasAsserts, anchored, start } = this.#program
     const holds = hasAsserts ? assertionsBetween(before, rune) : 0
     const marks = this.#marks
     const generation = ++this.#generation
     const next: number[] = []
-    for (let pc = left.pop(); pc !== undefined; pc = left.pop()) {
+    for (let pc = stack.pop(); pc !== undefined; pc = stack.pop()) {
       this.steps++
       if (marks[pc] === generation) continue
       marks[pc] = generation
       const op = ops[pc] ?? MATCH
       if (op === MATCH) return MATCHED
       const out = outs[pc] ?? 0
-      if (op === SPLIT) left.push(args[pc] ?? 0, out)
-      else if (op === CAPTURE || (op === ASSERT && ((args[pc] ?? 0) & ~holds) === 0)) left.push(out)
-      else if (op !== ASSERT && rune !== NONE && takes(this.#program, pc, rune)) next.push(out)
+      if (op === SPLIT) stack.push(args[pc] ?? 0, out)
+      else if (op === CAPTURE || (op === ASSERT && ((args[pc] ?? 0) & ~holds) === 0))
+        stack.push(out)
+      else if (op !== ASSERT && rune !== NONE && matchesRune(this.#program, pc, rune))
+        next.push(out)
     }
     // An unanchored match may start after any character.
     if (rune !== NONE && !anchored) next.push(start)
@@ -109,13 +111,13 @@ export class Automaton {
   }
 
   /** Interns the state with these pcs and returns its number. */
-  #number(pcs: readonly number[], before: number): number {
+  #intern(pcs: readonly number[], before: number): number {
     const state = [...new Set(pcs)].sort((a, b) => a - b)
     state.unshift(this.#program.hasAsserts ? before : NONE)
     const known = this.#numbers.get(`${state}`)
     if (known !== undefined) return known
-    this.#kept += this.#width + state.length
-    if (this.#kept > MAX_KEPT) this.#forget()
+    this.#cacheSize += this.#width + state.length
+    if (this.#cacheSize > MAX_CACHE_SIZE) this.#reset()
     return this.#add(state)
   }
 
@@ -127,11 +129,11 @@ export class Automaton {
   }
 
   /** Resets the cache to the start state. State number 0 is unused. */
-  #forget(): void {
+  #reset(): void {
     this.#states = [[]]
     this.#numbers = new Map()
     this.#rows = new Int32Array(4 * this.#width)
-    this.#kept = 0
+    this.#cacheSize = 0
     this.#add([NONE, this.#program.start])
   }
 }
@@ -139,7 +141,7 @@ export class Automaton {
 /** The first character of each equivalence class: a range that the program treats uniformly. */
 function classesOf({ ops, args, sets, hasAsserts }: RegexProgram): readonly number[] {
   const firsts = new Set([0])
-  for (const ranges of hasAsserts ? [...sets, TOLD_APART] : sets) {
+  for (const ranges of hasAsserts ? [...sets, ASSERTION_RANGES] : sets) {
     for (const [i, rune] of ranges.entries()) firsts.add(rune + (i % 2))
   }
   for (const [pc, op] of ops.entries()) {

@@ -1,4 +1,4 @@
-import { folded } from './fold.ts'
+import { folded } from './case-fold.ts'
 import { negate, type Ranges } from './ranges.ts'
 
 /** ASCII classes by name, as pairs of characters. */

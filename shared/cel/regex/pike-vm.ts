@@ -1,7 +1,7 @@
 import { assertionsAt, NONE } from './assertion.ts'
-import { ASSERT, CAPTURE, MATCH, type RegexProgram, SPLIT, takes } from './program.ts'
+import { type Prefilter, prefilterOf } from './prefilter.ts'
+import { ASSERT, CAPTURE, MATCH, matchesRune, type RegexProgram, SPLIT } from './program.ts'
 import { grown } from './ranges.ts'
-import { type Starts, startsOf } from './starts.ts'
 import { runeAt, unitsOf } from './syntax.ts'
 
 /**
@@ -23,29 +23,29 @@ const FIRST_THREADS = 16
  * A Pike VM: simulates the NFA with all threads in lockstep and finds the match that backtracking
  * would find first, in O(input × program).
  */
-export class Searcher {
+export class PikeVm {
   /** Instructions visited. */
   steps = 0
   readonly #program: RegexProgram
-  readonly #starts: Starts
+  readonly #nextStart: Prefilter
   /** By instruction: the last round in which it was reached. */
   readonly #marks: Int32Array
   #round = 0
   #now: Threads
   #next: Threads
   /** The pcs still to visit, or -1 - slot on top of the value to restore to that capture slot. */
-  readonly #left: number[] = []
+  readonly #stack: number[] = []
   /** The capture slots of the current thread. */
-  readonly #way: Int32Array
+  readonly #captures: Int32Array
 
   constructor(program: RegexProgram) {
     this.#program = program
-    this.#starts = startsOf(program)
+    this.#nextStart = prefilterOf(program)
     const size = program.ops.length
     this.#marks = new Int32Array(size)
     this.#now = threads(program.slots)
     this.#next = threads(program.slots)
-    this.#way = new Int32Array(program.slots)
+    this.#captures = new Int32Array(program.slots)
   }
 
   /** The leftmost match at or after `from`, if any. */
@@ -56,13 +56,13 @@ export class Searcher {
     for (let at = from; ; ) {
       if (this.#now.count === 0) {
         if (found !== undefined) return found
-        at = this.#starts(text, at)
+        at = this.#nextStart(text, at)
         if (at < 0 || (anchored && at > 0)) return undefined
         this.#round++
       }
       if (found === undefined && (at === 0 || !anchored)) {
-        this.#way.fill(-1)
-        this.#way[0] = at
+        this.#captures.fill(-1)
+        this.#captures[0] = at
         this.#reach(this.#now, start, text, at)
       }
       const rune = at < text.length ? runeAt(text, at) : NONE
@@ -89,8 +89,9 @@ export class Searcher {
       if (ops[pc] === MATCH) {
         found = now.slots.slice(i * slots, (i + 1) * slots)
         found[1] = at
-      } else if (rune !== NONE && takes(this.#program, pc, rune)) {
-        for (let slot = 0; slot < slots; slot++) this.#way[slot] = now.slots[i * slots + slot] ?? -1
+      } else if (rune !== NONE && matchesRune(this.#program, pc, rune)) {
+        for (let slot = 0; slot < slots; slot++)
+          this.#captures[slot] = now.slots[i * slots + slot] ?? -1
         this.#reach(next, outs[pc] ?? 0, text, after)
       }
     }
@@ -103,12 +104,12 @@ export class Searcher {
   #reach(into: Threads, from: number, text: string, at: number): void {
     const { ops, outs, args } = this.#program
     const marks = this.#marks
-    const left = this.#left
-    const way = this.#way
-    left.push(from)
-    for (let pc = left.pop(); pc !== undefined; pc = left.pop()) {
+    const stack = this.#stack
+    const captures = this.#captures
+    stack.push(from)
+    for (let pc = stack.pop(); pc !== undefined; pc = stack.pop()) {
       if (pc < 0) {
-        way[-1 - pc] = left.pop() ?? -1
+        captures[-1 - pc] = stack.pop() ?? -1
         continue
       }
       this.steps++
@@ -116,12 +117,12 @@ export class Searcher {
       marks[pc] = this.#round
       const op = ops[pc]
       const arg = args[pc] ?? 0
-      if (op === SPLIT) left.push(arg, outs[pc] ?? 0)
+      if (op === SPLIT) stack.push(arg, outs[pc] ?? 0)
       else if (op === CAPTURE) {
-        left.push(way[arg] ?? -1, -1 - arg, outs[pc] ?? 0)
-        way[arg] = at
+        stack.push(captures[arg] ?? -1, -1 - arg, outs[pc] ?? 0)
+        captures[arg] = at
       } else if (op === ASSERT) {
-        if ((arg & ~assertionsAt(text, at)) === 0) left.push(outs[pc] ?? 0)
+        if ((arg & ~assertionsAt(text, at)) === 0) stack.push(outs[pc] ?? 0)
       } else {
         this.#add(into, pc)
       }
@@ -135,7 +136,7 @@ export class Searcher {
       into.slots = grown(into.slots)
     }
     const from = into.count * slots
-    for (let slot = 0; slot < slots; slot++) into.slots[from + slot] = this.#way[slot] ?? -1
+    for (let slot = 0; slot < slots; slot++) into.slots[from + slot] = this.#captures[slot] ?? -1
     into.pcs[into.count++] = pc
   }
 }

@@ -1,10 +1,10 @@
 import { MATCH, type RegexProgram, RUNE, SET, SPLIT } from './program.ts'
 
 /** Returns the first offset at or after `at` where a match could start, or -1. */
-export type Starts = (text: string, at: number) => number
+export type Prefilter = (text: string, at: number) => number
 
 /** Builds the prefilter of a program from its literal prefix or its possible first characters. */
-export function startsOf(program: RegexProgram): Starts {
+export function prefilterOf(program: RegexProgram): Prefilter {
   const { prefix } = program
   if (prefix !== '') return (text, at) => text.indexOf(prefix, at)
   const ascii = firstCharacters(program)
