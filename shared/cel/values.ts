@@ -119,7 +119,7 @@ export abstract class Opaque extends CelObject {
 }
 
 /** Concatenations of up to this many elements are copied; longer ones become a `Concat`. */
-const COPIED = 64
+const MAX_COPIED = 64
 /** The most elements a `Concat` is flattened to: more than any cost budget can traverse. */
 const MAX_LIST = 10_000_000
 
@@ -190,7 +190,7 @@ export function elementsOf(value: CelResult): CelValue[] | undefined {
 export function concatLists(a: CelList, b: CelList): CelList {
   if (a.length === 0) return b
   if (b.length === 0) return a
-  return a.length + b.length > COPIED ? new Concat(a, b) : [...a, ...b]
+  return a.length + b.length > MAX_COPIED ? new Concat(a, b) : [...a, ...b]
 }
 
 /** A message literal such as `JSONPatch{op: "add"}`: its type name and the fields that were set. */

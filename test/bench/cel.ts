@@ -8,7 +8,7 @@ import { loadRegex } from '#shared/cel/regex/load.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { DEPLOYMENT, KINDS, type Kind } from './cel-kinds.ts'
-import { geometricMean, perSecond, type Quick } from './measure.ts'
+import { geometricMean, type MicroBench, perSecond } from './measure.ts'
 
 /** A CEL implementation under comparison. */
 interface Contender {
@@ -55,7 +55,7 @@ function nameOf(contender: Contender, kind: Kind, what: string): string {
   return `${contender.name} ${kind.name} ${what}`
 }
 
-function runsOf(contender: Contender, kind: Kind): Quick[] {
+function runsOf(contender: Contender, kind: Kind): MicroBench[] {
   const { expression, value, fresh = () => expression } = kind
   let evaluate: () => unknown
   try {

@@ -11,14 +11,14 @@ import { type Bench, measure, type Row } from './measure.ts'
 
 const SIZES = [1, 10, 100]
 /** Caps policies × containers: 100 × 100 would exceed a request's limit on checks. */
-const MOST_CHECKS = 1000
+const MAX_CHECKS = 1000
 /**
  * The target is met within `cpuUs` microseconds (on Node 24) or, on a slower machine, within
  * `ratio` times the baseline.
  */
 const TARGET = { policies: 20, containers: 10, cpuUs: 3000, ratio: 300 }
 /** The slowdown allowed for 100 times the input: linear, with a factor of two for noise. */
-const MOST_GROWTH = 200
+const MAX_GROWTH = 200
 
 /**
  * Benchmarks one sealed review by number of policies and containers. The baseline parses and
@@ -52,7 +52,7 @@ export async function growthRows(): Promise<Row[]> {
     const benches: Bench[] = []
     for (const policies of SIZES) {
       for (const containers of SIZES) {
-        if (policies * containers <= MOST_CHECKS) benches.push(await bench(policies, containers))
+        if (policies * containers <= MAX_CHECKS) benches.push(await bench(policies, containers))
       }
     }
     benches.push(await bench(TARGET.policies, TARGET.containers))
@@ -82,8 +82,8 @@ export function growthFault(rows: readonly Row[]): string | undefined {
     [one, hundred],
     [few, many],
   ]) {
-    if (small && large && large.cpuUs > small.cpuUs * MOST_GROWTH) {
-      return `${large.name}: more than ×${MOST_GROWTH} of ${small.name}`
+    if (small && large && large.cpuUs > small.cpuUs * MAX_GROWTH) {
+      return `${large.name}: more than ×${MAX_GROWTH} of ${small.name}`
     }
   }
   return undefined

@@ -40,19 +40,19 @@ async function cpuOf({ run, runs = 200 }: Bench): Promise<number> {
 /**
  * A microbenchmark, far below a microsecond. It gets the iteration number so it can vary its input.
  */
-export type Quick = { name: string; run: (turn: number) => unknown }
+export type MicroBench = { name: string; run: (turn: number) => unknown }
 
 /** CPU time per round, in microseconds: long enough for the clock, short enough for many rounds. */
-const QUICK_ROUND_US = 10_000
-const QUICK_ROUNDS = 21
+const MICRO_ROUND_US = 10_000
+const MICRO_ROUNDS = 21
 /** Rounds that are discarded while the JIT compiler warms up. */
 const WARM_UP_ROUNDS = 6
 
 /** Runs per CPU second, by name: the median of interleaved rounds. */
-export function perSecond(benches: readonly Quick[]): Map<string, number> {
+export function perSecond(benches: readonly MicroBench[]): Map<string, number> {
   const counts = benches.map((bench) => runsFor(bench))
   const rates = benches.map((): number[] => [])
-  for (let round = 0; round < WARM_UP_ROUNDS + QUICK_ROUNDS; round++) {
+  for (let round = 0; round < WARM_UP_ROUNDS + MICRO_ROUNDS; round++) {
     for (const [i, bench] of benches.entries()) {
       const runs = counts[i] ?? 1
       const rate = (runs / cpuOfRuns(bench, runs)) * 1e6
@@ -62,19 +62,19 @@ export function perSecond(benches: readonly Quick[]): Map<string, number> {
   return new Map(benches.map(({ name }, i) => [name, median(rates[i] ?? [])]))
 }
 
-function runsFor(bench: Quick): number {
+function runsFor(bench: MicroBench): number {
   for (let runs = 64; ; runs *= 2) {
     const spent = cpuOfRuns(bench, runs)
-    if (spent >= QUICK_ROUND_US / 2) return Math.ceil((runs * QUICK_ROUND_US) / spent)
+    if (spent >= MICRO_ROUND_US / 2) return Math.ceil((runs * MICRO_ROUND_US) / spent)
   }
 }
 
 /** Receives every result, so that the optimiser cannot eliminate the calls. */
-export let kept: unknown
+export let sink: unknown
 
-function cpuOfRuns({ run }: Quick, runs: number): number {
+function cpuOfRuns({ run }: MicroBench, runs: number): number {
   const before = process.cpuUsage()
-  for (let turn = 0; turn < runs; turn++) kept = run(turn)
+  for (let turn = 0; turn < runs; turn++) sink = run(turn)
   const { user, system } = process.cpuUsage(before)
   return user + system
 }

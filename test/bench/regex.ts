@@ -1,6 +1,6 @@
 import { RE2JS } from 're2js'
 import { compileRegex } from '#shared/cel/regex/engine.ts'
-import { geometricMean, perSecond, type Quick } from './measure.ts'
+import { geometricMean, type MicroBench, perSecond } from './measure.ts'
 
 /** Typical policy patterns, each with a short input. */
 const PATTERNS: readonly { name: string; pattern: string; text: string }[] = [
@@ -49,25 +49,27 @@ const PATTERNS: readonly { name: string; pattern: string; text: string }[] = [
   { name: 'literal', pattern: 'latest', text: 'registry.example.com/team/app:latest' },
 ]
 
-const DOINGS = ['compile', 'test', 'matches'] as const
-type Doing = (typeof DOINGS)[number]
+const OPERATIONS = ['compile', 'test', 'matches'] as const
+type Operation = (typeof OPERATIONS)[number]
 
 /** Speed relative to re2js, by operation and pattern. */
-export type RegexReport = Readonly<Record<Doing, readonly { name: string; ratio: number }[]>>
+export type RegexReport = Readonly<Record<Operation, readonly { name: string; ratio: number }[]>>
 
 /** Measures both engines on all patterns, interleaved. */
 export function regexReport(): RegexReport {
   const runs = PATTERNS.flatMap((each) => [...ours(each), ...theirs(each)])
   const rates = perSecond(runs)
-  const ratios = (doing: Doing) =>
+  const ratios = (operation: Operation) =>
     PATTERNS.map(({ name }) => ({
       name,
-      ratio: (rates.get(`ours ${name} ${doing}`) ?? 0) / (rates.get(`re2js ${name} ${doing}`) ?? 1),
+      ratio:
+        (rates.get(`ours ${name} ${operation}`) ?? 0) /
+        (rates.get(`re2js ${name} ${operation}`) ?? 1),
     }))
   return { compile: ratios('compile'), test: ratios('test'), matches: ratios('matches') }
 }
 
-function ours({ name, pattern, text }: (typeof PATTERNS)[number]): Quick[] {
+function ours({ name, pattern, text }: (typeof PATTERNS)[number]): MicroBench[] {
   const regex = compileRegex(pattern)
   return [
     { name: `ours ${name} compile`, run: () => compileRegex(pattern) },
@@ -76,7 +78,7 @@ function ours({ name, pattern, text }: (typeof PATTERNS)[number]): Quick[] {
   ]
 }
 
-function theirs({ name, pattern, text }: (typeof PATTERNS)[number]): Quick[] {
+function theirs({ name, pattern, text }: (typeof PATTERNS)[number]): MicroBench[] {
   const regex = RE2JS.compile(pattern)
   const matches = () => {
     const out: (string | null)[] = []
@@ -96,18 +98,20 @@ function theirs({ name, pattern, text }: (typeof PATTERNS)[number]): Quick[] {
 /** Prints the ratios; true when ours is no slower in geometric mean for every operation. */
 export function printRegex(report: RegexReport): boolean {
   console.log('\nRegular expressions, speed relative to re2js')
-  console.log(`  ${''.padEnd(26)}${DOINGS.map((doing) => doing.padStart(10)).join('')}`)
-  const line = (name: string, ratioOf: (doing: Doing) => number) => {
-    const cells = DOINGS.map((doing) => `×${ratioOf(doing).toFixed(2)}`.padStart(10))
+  console.log(`  ${''.padEnd(26)}${OPERATIONS.map((operation) => operation.padStart(10)).join('')}`)
+  const line = (name: string, ratioOf: (operation: Operation) => number) => {
+    const cells = OPERATIONS.map((operation) => `×${ratioOf(operation).toFixed(2)}`.padStart(10))
     console.log(`  ${name.padEnd(26)}${cells.join('')}`)
   }
   for (const [i, { name }] of PATTERNS.entries())
-    line(name, (doing) => report[doing][i]?.ratio ?? 0)
-  const mean = (doing: Doing) => geometricMean(report[doing].map(({ ratio }) => ratio))
+    line(name, (operation) => report[operation][i]?.ratio ?? 0)
+  const mean = (operation: Operation) => geometricMean(report[operation].map(({ ratio }) => ratio))
   line('geometric mean', mean)
-  return DOINGS.every((doing) => {
-    const met = mean(doing) >= 1
-    console.log(`  ${doing} ≥ 1× re2js: ${mean(doing).toFixed(2)}×, ${met ? 'met' : 'MISSED'}`)
+  return OPERATIONS.every((operation) => {
+    const met = mean(operation) >= 1
+    console.log(
+      `  ${operation} ≥ 1× re2js: ${mean(operation).toFixed(2)}×, ${met ? 'met' : 'MISSED'}`,
+    )
     return met
   })
 }

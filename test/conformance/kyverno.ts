@@ -111,8 +111,8 @@ export class Replay {
         for (const object of this.#objects(asserted)) await this.#assert(id, object)
       }
       if (at(action, 'delete') !== undefined) this.#delete(at(action, 'delete', 'ref'))
-      const said = textAt(action, 'script', 'check', '(trim_space($stderr))')
-      if (said !== undefined) await this.#refuse(id, said)
+      const stderr = textAt(action, 'script', 'check', '(trim_space($stderr))')
+      if (stderr !== undefined) await this.#refuse(id, stderr)
     }
   }
 
@@ -191,7 +191,7 @@ export class Replay {
       const reports = await this.#cluster?.reports((some) => some.some(isWanted))
       this.#compare(name, wanted, reports ?? [])
     } else if (
-      NOT_HERE.includes(kind ?? '') ||
+      SKIPPED_KINDS.includes(kind ?? '') ||
       at(expected, 'status') !== undefined ||
       this.#refused
     ) {
@@ -226,7 +226,7 @@ export class Replay {
   }
 
   /** Replays a failing `kubectl apply -f policy.yaml` and compares its error output. */
-  async #refuse(id: string, said: string): Promise<void> {
+  async #refuse(id: string, stderr: string): Promise<void> {
     const [object] = this.#documents('policy.yaml')
     const file = { name: 'policy.yaml', text: stringifyJson(object ?? {}) }
     const { faults } = await createCluster({
@@ -236,9 +236,9 @@ export class Replay {
       runtime: this.#runtime,
       trustedRoot: this.#material.trustedRoot,
     })
-    const told = faults.map(({ path: where, message }) => `${where}: ${message}`).join(', ')
-    const got = `The ${textAt(object, 'kind')} "${textAt(object, 'metadata', 'name')}" is invalid: ${told}`
-    this.#tally.record(id, said.trim(), got)
+    const reasons = faults.map(({ path: where, message }) => `${where}: ${message}`).join(', ')
+    const got = `The ${textAt(object, 'kind')} "${textAt(object, 'metadata', 'name')}" is invalid: ${reasons}`
+    this.#tally.record(id, stderr.trim(), got)
   }
 
   /** True when a policy has admission disabled, so that only background scans apply it. */
@@ -266,7 +266,7 @@ export class Replay {
  * Kinds whose assertions are skipped: cluster events and the output of Kyverno's background
  * controllers.
  */
-const NOT_HERE: readonly string[] = ['Event', 'GlobalContextEntry', 'PolicyReport']
+const SKIPPED_KINDS: readonly string[] = ['Event', 'GlobalContextEntry', 'PolicyReport']
 
 function at(value: JsonValue | undefined, ...steps: string[]): JsonValue | undefined {
   return steps.reduce<JsonValue | undefined>(

@@ -26,7 +26,7 @@ export function compile(
   const parsed = parse(source, environment.macros)
   if (!parsed.ok) return parsed
   const quoted =
-    environment.validations.has('plain-fields') &&
+    environment.validators.has('plain-fields') &&
     tokenize(source).find(({ kind }) => kind === 'quoted')
   if (quoted) {
     return {

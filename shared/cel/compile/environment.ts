@@ -8,11 +8,11 @@ import type { Macro } from './parse/macros.ts'
 import type { MacroTable } from './parse/parse.ts'
 import {
   BASELINE_MINOR,
-  libraryOf,
+  declarationsOf,
   NEWEST_MINOR,
   OLDEST_MINOR,
   type ProfileDeclarations,
-  type Validation,
+  type Validator,
 } from './profiles.ts'
 import { type CheckedFunction, FunctionTable } from './signatures.ts'
 import {
@@ -76,9 +76,11 @@ export function createEnvironment(options: EnvironmentOptions): Environment {
     const range = `1.${OLDEST_MINOR} to 1.${NEWEST_MINOR}`
     throw new AdmissionError('CEL_CHECK', `Kubernetes 1.${minor} is not one of ${range}`)
   }
-  const library = libraryOf(options.profile, options.isNew ? minor - 1 : minor)
+  const declarations = declarationsOf(options.profile, options.isNew ? minor - 1 : minor)
   const isRelease = options.profile === 'kubernetes' && options.minor !== undefined
-  return new Environment(partsOf(isRelease ? declaredIn(minor, library) : library, options))
+  return new Environment(
+    partsOf(isRelease ? declaredIn(minor, declarations) : declarations, options),
+  )
 }
 
 /** The state of an environment. `extend` copies the identifiers and types and shares the rest. */
@@ -86,7 +88,7 @@ interface Parts {
   profile: Profile
   container: string
   macros: MacroTable
-  validations: ReadonlySet<Validation>
+  validators: ReadonlySet<Validator>
   regex: RegexEngine | undefined
   functions: FunctionTable
   idents: ReadonlyMap<string, Type>
@@ -122,8 +124,8 @@ export class Environment {
     return this.#parts.macros
   }
 
-  get validations(): ReadonlySet<Validation> {
-    return this.#parts.validations
+  get validators(): ReadonlySet<Validator> {
+    return this.#parts.validators
   }
 
   /** The engine that validates constant patterns. */
@@ -214,27 +216,27 @@ export class Environment {
   }
 }
 
-function partsOf(library: ProfileDeclarations, options: EnvironmentOptions): Parts {
+function partsOf(declarations: ProfileDeclarations, options: EnvironmentOptions): Parts {
   const patchTypes = options.patchTypes ?? false
   const objectTypes = {
-    ...library.objectTypes,
+    ...declarations.objectTypes,
     ...(patchTypes ? PATCH_TYPES : {}),
     ...options.objectTypes,
   }
-  const structs = new Set([...library.structTypes, ...Object.keys(objectTypes)])
+  const structs = new Set([...declarations.structTypes, ...Object.keys(objectTypes)])
   const idents = new Map(STANDARD_TYPES)
-  for (const name of library.opaqueTypes) idents.set(name, typeOf(opaqueOf(name)))
+  for (const name of declarations.opaqueTypes) idents.set(name, typeOf(opaqueOf(name)))
   declareIdents(idents, options.variables, objectTypes, structs)
   const functions = [
-    ...library.functions,
+    ...declarations.functions,
     ...(patchTypes ? JSON_PATCH_FUNCTIONS : []),
     ...(options.declare ?? []),
   ]
   return {
     profile: options.profile,
     container: options.container ?? '',
-    macros: tableOf(library.macros),
-    validations: new Set(library.validations),
+    macros: tableOf(declarations.macros),
+    validators: new Set(declarations.validators),
     regex: options.regex,
     functions: new FunctionTable(functions, (name) => structs.has(name)),
     idents,

@@ -49,7 +49,7 @@ export const BASELINE_MINOR = 37
  * - `network`: constant IP addresses and CIDRs are valid
  * - `plain-fields`: no field name is back-quoted (checked on the tokens instead)
  */
-export type Validation =
+export type Validator =
   | 'literals'
   | 'homogeneous'
   | 'format'
@@ -66,13 +66,16 @@ export interface ProfileDeclarations {
   opaqueTypes: readonly string[]
   /** Object types that have no selectable fields. */
   structTypes: readonly string[]
-  validations: readonly Validation[]
+  validators: readonly Validator[]
 }
 
 const NETWORK_TYPES = [IP_TYPE, CIDR_TYPE]
 
 /** The declarations of a profile; `minor` is the version the `kubernetes` profile emulates. */
-export function libraryOf(profile: Profile, minor: number = BASELINE_MINOR): ProfileDeclarations {
+export function declarationsOf(
+  profile: Profile,
+  minor: number = BASELINE_MINOR,
+): ProfileDeclarations {
   if (profile === 'spec') return SPEC
   return profile === 'kyverno' ? KYVERNO : kubernetes(minor)
 }
@@ -113,7 +116,7 @@ function kubernetes(minor: number): ProfileDeclarations {
     objectTypes: ADMISSION_TYPES,
     opaqueTypes: since(30, NETWORK_TYPES),
     structTypes: [URL_TYPE, QUANTITY_TYPE, SEMVER_TYPE, FORMAT_TYPE, ...AUTHORIZER_TYPES],
-    validations: ['literals', 'homogeneous', 'format'],
+    validators: ['literals', 'homogeneous', 'format'],
   }
 }
 
@@ -156,5 +159,5 @@ const SPEC: ProfileDeclarations = {
   objectTypes: {},
   opaqueTypes: NETWORK_TYPES,
   structTypes: [],
-  validations: ['format-mixed', 'network'],
+  validators: ['format-mixed', 'network'],
 }

@@ -15,7 +15,7 @@ export const DEFAULT_PRECISION = 6
 const MAX_PRECISION = 32_767
 
 /** Work units for formatting one list or map, excluding its elements. */
-export const PART_STEPS = 1000
+export const PART_WORK = 1000
 
 /** Thrown by formatters; `formatWith` turns it into a CEL error. */
 class Refusal {

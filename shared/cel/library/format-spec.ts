@@ -1,4 +1,4 @@
-import { toil } from '../run/frame.ts'
+import { countWork } from '../run/frame.ts'
 import { type Library, list, overload, string } from '../run/implementation.ts'
 import { durationToString, timestampToString } from '../time-text.ts'
 import {
@@ -22,7 +22,7 @@ import {
   decimalInteger,
   formatWith,
   hexClause,
-  PART_STEPS,
+  PART_WORK,
   radix,
   refuse,
   sortedByKey,
@@ -68,7 +68,7 @@ function text(value: CelValue): string {
   if (value instanceof Timestamp) return timestampToString(value)
   if (value instanceof Duration) return durationToString(value)
   if (value instanceof TypeValue) return value.name
-  toil(PART_STEPS)
+  countWork(PART_WORK)
   const elements = elementsOf(value)
   if (elements !== undefined) return `[${elements.map(text).join(', ')}]`
   if (isMap(value)) {

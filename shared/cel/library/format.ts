@@ -1,5 +1,5 @@
 import { fromUtf8 } from '../../bytes.ts'
-import { toil } from '../run/frame.ts'
+import { countWork } from '../run/frame.ts'
 import { type Library, list, overload, string } from '../run/implementation.ts'
 import { durationToString, timestampToString } from '../time-text.ts'
 import {
@@ -24,7 +24,7 @@ import {
   decimalInteger,
   formatWith,
   hexClause,
-  PART_STEPS,
+  PART_WORK,
   radix,
   refuse,
   refuseWith,
@@ -91,7 +91,7 @@ function nested(value: CelValue): string {
   if (value instanceof Timestamp) return `timestamp("${timestampToString(value)}")`
   if (value instanceof Duration) return `duration("${durationToString(value)}")`
   if (value instanceof TypeValue) return value.name
-  toil(PART_STEPS)
+  countWork(PART_WORK)
   const elements = elementsOf(value)
   if (elements !== undefined) return `[${elements.map(nested).join(', ')}]`
   if (isMap(value)) return nestedMap(value)

@@ -129,16 +129,16 @@ export function prefixOf(ip: Ip, count: number): bigint {
   return ip.bits >> BigInt(ip.width - count)
 }
 
-function leads(ip: Ip, width: 32 | 128, bits: bigint, count: number): boolean {
+function hasPrefix(ip: Ip, width: 32 | 128, bits: bigint, count: number): boolean {
   return ip.width === width && prefixOf(ip, count) === bits
 }
 
 function isLoopback(ip: Ip): boolean {
-  return leads(ip, 32, 127n, 8) || (ip.width === 128 && ip.bits === 1n)
+  return hasPrefix(ip, 32, 127n, 8) || (ip.width === 128 && ip.bits === 1n)
 }
 
 function isLinkLocalUnicast(ip: Ip): boolean {
-  return leads(ip, 32, 0xa9fen, 16) || leads(ip, 128, 0x3fan, 10)
+  return hasPrefix(ip, 32, 0xa9fen, 16) || hasPrefix(ip, 128, 0x3fan, 10)
 }
 
 /** 224.0.0.0/24, or ff02::/16 whatever the flag bits. */
@@ -148,7 +148,7 @@ function isLinkLocalMulticast(ip: Ip): boolean {
 }
 
 function isMulticast(ip: Ip): boolean {
-  return leads(ip, 32, 0xen, 4) || leads(ip, 128, 0xffn, 8)
+  return hasPrefix(ip, 32, 0xen, 4) || hasPrefix(ip, 128, 0xffn, 8)
 }
 
 /** Private and unique-local addresses are global unicast too. */

@@ -42,9 +42,12 @@ export const kyvernoHostFunctions: Library = {
   ...bothSpellings(namespacedResourceFunctions),
   ...bothSpellings(globalContextFunctions),
   ...bothSpellings(httpFunctions),
-  parse_string_dyn: ask('parse', 'yaml.parse', [contextOf(KYVERNO.yaml), string], ([, text]) => [
-    text,
-  ]),
+  parse_string_dyn: hostOverload(
+    'parse',
+    'yaml.parse',
+    [contextOf(KYVERNO.yaml), string],
+    ([, text]) => [text],
+  ),
   compress_any_bytes: overload('gzip.compress', [any], compress),
   decompress_bytes_string: overload('gzip.decompress', [bytes], (value, frame: Frame) =>
     callHost(frame, 'gzip.decompress', [toBase64(value)]),
@@ -68,7 +71,7 @@ function bothSpellings(make: (spell: Spell, suffix: string) => Library): Library
  * An overload of `fn` that makes the host call `call`. `arrange` maps the CEL arguments to the
  * host's, and `read` converts the answer.
  */
-function ask(
+function hostOverload(
   fn: string,
   call: string,
   args: readonly Guard[],
@@ -93,65 +96,68 @@ function resourceFunctions(spell: Spell, suffix: string): Library {
   const place = [isResource, string, string, string]
   const [get, listing, post] = [spell('Get'), spell('List'), spell('Post')]
   /** Drops the receiver and expands the GVR into apiVersion and resource. */
-  const parts = (args: readonly CelValue[], ...more: readonly CelValue[]) => {
+  const expandGvr = (args: readonly CelValue[], ...more: readonly CelValue[]) => {
     const gvr = args[1] instanceof GvrValue ? args[1] : undefined
     return [gvr?.apiVersion, gvr?.resource, ...args.slice(2), ...more]
   }
-  const asThey = (args: readonly CelValue[], ...more: readonly CelValue[]) => [
+  const withoutReceiver = (args: readonly CelValue[], ...more: readonly CelValue[]) => [
     ...args.slice(1),
     ...more,
   ]
   return {
-    [`resource_get_string_string_string_string_${suffix}`]: ask(
+    [`resource_get_string_string_string_string_${suffix}`]: hostOverload(
       get,
       'resource.Get',
       [...place, string],
-      (args) => asThey(args),
+      (args) => withoutReceiver(args),
     ),
-    [`resource_get_gvr_string_string_${suffix}`]: ask(
+    [`resource_get_gvr_string_string_${suffix}`]: hostOverload(
       get,
       'resource.Get',
       [isResource, isGvr, string, string],
-      (args) => parts(args),
+      (args) => expandGvr(args),
     ),
-    [`resource_list_string_string_string_${suffix}`]: ask(listing, 'resource.List', place, (args) =>
-      asThey(args, {}),
+    [`resource_list_string_string_string_${suffix}`]: hostOverload(
+      listing,
+      'resource.List',
+      place,
+      (args) => withoutReceiver(args, {}),
     ),
-    [`resource_list_string_string_string_map_${suffix}`]: ask(
+    [`resource_list_string_string_string_map_${suffix}`]: hostOverload(
       listing,
       'resource.List',
       [...place, isMap],
-      (args) => asThey(args),
+      (args) => withoutReceiver(args),
     ),
-    [`list_resources_gvr_string_${suffix}`]: ask(
+    [`list_resources_gvr_string_${suffix}`]: hostOverload(
       listing,
       'resource.List',
       [isResource, isGvr, string],
-      (args) => parts(args, {}),
+      (args) => expandGvr(args, {}),
     ),
-    [`list_resources_gvr_string_map_${suffix}`]: ask(
+    [`list_resources_gvr_string_map_${suffix}`]: hostOverload(
       listing,
       'resource.List',
       [isResource, isGvr, string, isMap],
-      (args) => parts(args),
+      (args) => expandGvr(args),
     ),
-    [`resource_post_string_string_string_map_${suffix}`]: ask(
+    [`resource_post_string_string_string_map_${suffix}`]: hostOverload(
       post,
       'resource.Post',
       [...place, isMap],
-      (args) => asThey(args),
+      (args) => withoutReceiver(args),
     ),
-    [`resource_post_string_string_map_${suffix}`]: ask(
+    [`resource_post_string_string_map_${suffix}`]: hostOverload(
       post,
       'resource.Post',
       [isResource, string, string, isMap],
       ([, version, kind, object]) => [version, kind, '', object],
     ),
-    [`convert_to_gvr_string_string_${suffix}`]: ask(
+    [`convert_to_gvr_string_string_${suffix}`]: hostOverload(
       suffix === 'pascal' ? 'ToGVR' : 'toGVR',
       'resource.ToGVR',
       [isResource, string, string],
-      (args) => asThey(args),
+      (args) => withoutReceiver(args),
       gvrOf,
     ),
   }
@@ -166,19 +172,19 @@ function namespacedResourceFunctions(spell: Spell, suffix: string): Library {
       ? [first.apiVersion, first.resource, null, ...args.slice(2), ...more]
       : [first, second, null, ...rest, ...more]
   }
-  const byText = [isResource, string, string]
+  const byStrings = [isResource, string, string]
   const byGvr = [isResource, isGvr]
   const getBy = (args: readonly Guard[]) =>
-    ask(get, 'resource.Get', [...args, string], (values) => place(values))
+    hostOverload(get, 'resource.Get', [...args, string], (values) => place(values))
   const listBy = (args: readonly Guard[]) =>
-    ask(listing, 'resource.List', args, (values) => place(values, {}))
+    hostOverload(listing, 'resource.List', args, (values) => place(values, {}))
   const listWith = (args: readonly Guard[]) =>
-    ask(listing, 'resource.List', [...args, isMap], (values) => place(values))
+    hostOverload(listing, 'resource.List', [...args, isMap], (values) => place(values))
   return {
-    [`namespaced_resource_get_string_string_string_${suffix}`]: getBy(byText),
+    [`namespaced_resource_get_string_string_string_${suffix}`]: getBy(byStrings),
     [`namespaced_resource_get_gvr_string_${suffix}`]: getBy(byGvr),
-    [`namespaced_resource_list_string_string_${suffix}`]: listBy(byText),
-    [`namespaced_resource_list_string_string_map_${suffix}`]: listWith(byText),
+    [`namespaced_resource_list_string_string_${suffix}`]: listBy(byStrings),
+    [`namespaced_resource_list_string_string_map_${suffix}`]: listWith(byStrings),
     [`namespaced_list_resources_gvr_${suffix}`]: listBy(byGvr),
     [`namespaced_list_resources_gvr_map_${suffix}`]: listWith(byGvr),
   }
@@ -200,11 +206,13 @@ function isPlain(value: CelValue): value is { [key: string]: CelValue } {
 function globalContextFunctions(spell: Spell, suffix: string): Library {
   const [fn, call] = [spell('Get'), 'globalContext.Get']
   return {
-    [`globalcontext_get_string_${suffix}`]: ask(fn, call, [isGlobalContext, string], ([, name]) => [
-      name,
-      '',
-    ]),
-    [`globalcontext_get_string_string_${suffix}`]: ask(
+    [`globalcontext_get_string_${suffix}`]: hostOverload(
+      fn,
+      call,
+      [isGlobalContext, string],
+      ([, name]) => [name, ''],
+    ),
+    [`globalcontext_get_string_string_${suffix}`]: hostOverload(
       fn,
       call,
       [isGlobalContext, string, string],
@@ -217,13 +225,13 @@ function httpFunctions(spell: Spell, suffix: string): Library {
   const withBody = (name: 'Post' | 'Put') => {
     const [fn, call, id] = [spell(name), `http.${name}`, `http_${name.toLowerCase()}_string_any`]
     return {
-      [`${id}_${suffix}`]: ask(fn, call, [isHttp, string, any], ([client, url, body]) => [
+      [`${id}_${suffix}`]: hostOverload(fn, call, [isHttp, string, any], ([client, url, body]) => [
         url,
         body,
         {},
         client,
       ]),
-      [`${id}_headers_${suffix}`]: ask(
+      [`${id}_headers_${suffix}`]: hostOverload(
         fn,
         call,
         [isHttp, string, any, isMap],
@@ -233,12 +241,13 @@ function httpFunctions(spell: Spell, suffix: string): Library {
   }
   const get = spell('Get')
   return {
-    [`http_get_string_${suffix}`]: ask(get, 'http.Get', [isHttp, string], ([client, url]) => [
-      url,
-      {},
-      client,
-    ]),
-    [`http_get_string_headers_${suffix}`]: ask(
+    [`http_get_string_${suffix}`]: hostOverload(
+      get,
+      'http.Get',
+      [isHttp, string],
+      ([client, url]) => [url, {}, client],
+    ),
+    [`http_get_string_headers_${suffix}`]: hostOverload(
       get,
       'http.Get',
       [isHttp, string, isMap],
@@ -256,8 +265,10 @@ function httpFunctions(spell: Spell, suffix: string): Library {
 
 function randomFunctions(fn: string, suffix: string): Library {
   return {
-    [`random_string_${suffix}`]: ask(fn, 'random', [string], (args) => args),
-    [`random_string_default_expr_${suffix}`]: ask(fn, 'random', [], () => [RANDOM_PATTERN]),
+    [`random_string_${suffix}`]: hostOverload(fn, 'random', [string], (args) => args),
+    [`random_string_default_expr_${suffix}`]: hostOverload(fn, 'random', [], () => [
+      RANDOM_PATTERN,
+    ]),
   }
 }
 

@@ -1,6 +1,6 @@
 import { add } from '../run/arithmetic.ts'
 import { compare, equals } from '../run/equality.ts'
-import { toil } from '../run/frame.ts'
+import { countWork } from '../run/frame.ts'
 import {
   any,
   bool,
@@ -159,10 +159,10 @@ function flatten(values: CelValue[], depth: number | bigint): CelResult {
 }
 
 /** Work units per flattened element, set high enough that the result fits in memory. */
-const FLATTEN_STEPS = 100
+const FLATTEN_WORK = 100
 
 function flattened(values: CelValue[], depth: number, out: CelValue[] = []): CelValue[] {
-  toil(FLATTEN_STEPS * values.length)
+  countWork(FLATTEN_WORK * values.length)
   for (const value of values) {
     const elements = depth === 0 ? undefined : elementsOf(value)
     if (elements === undefined) out.push(value)

@@ -30,7 +30,7 @@ const NUMBERS: readonly [string, Guard][] = [
 ]
 
 /** The greater (`sign` 1) or lesser (`sign` -1) of two numbers; the first wins a tie. */
-function better(sign: 1 | -1) {
+function extremumOfPair(sign: 1 | -1) {
   return (a: CelValue, b: CelValue): CelResult => {
     const order = compare(a, b)
     if (order instanceof CelError) return order
@@ -38,8 +38,8 @@ function better(sign: 1 | -1) {
   }
 }
 
-function best(name: string, sign: 1 | -1) {
-  const pair = better(sign)
+function extremumOfList(name: string, sign: 1 | -1) {
+  const pair = extremumOfPair(sign)
   return (values: CelValue[]): CelResult => {
     const [first, ...rest] = values
     if (first === undefined) return new CelError(`math.@${name}(list) argument must not be empty`)
@@ -58,10 +58,10 @@ function extremum(name: 'min' | 'max', sign: 1 | -1): Library {
   for (const [type, guard] of NUMBERS) {
     const fn = `math.@${name}`
     out[`math_@${name}_${type}`] = overload(fn, [guard], (value) => value)
-    out[`math_@${name}_list_${type}`] = overload(fn, [listOf(guard)], best(name, sign))
+    out[`math_@${name}_list_${type}`] = overload(fn, [listOf(guard)], extremumOfList(name, sign))
     for (const [other, otherGuard] of NUMBERS) {
       const id = `math_@${name}_${type}_${other}`
-      out[id] = overload(fn, [guard, otherGuard], better(sign))
+      out[id] = overload(fn, [guard, otherGuard], extremumOfPair(sign))
     }
   }
   return out

@@ -29,7 +29,7 @@ const QUALIFIED = '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]'
 const LABEL_VALUE = `(${QUALIFIED})?`
 
 const EDGES = 'and must start and end with an alphanumeric character'
-const WORDS = {
+const MESSAGES = {
   label1123: `a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', ${EDGES}`,
   subdomain1123: `a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', ${EDGES}`,
   label1035:
@@ -44,9 +44,9 @@ function matches(pattern: string, text: string): boolean {
 }
 
 /** Kubernetes' message for a string that does not match a pattern, with examples. */
-function mismatch(words: string, pattern: string, ...examples: string[]): string {
+function mismatch(message: string, pattern: string, ...examples: string[]): string {
   const shown = examples.map((example) => `'${example}', `).join(' or ')
-  return `${words} (e.g. ${shown}regex used for validation is '${pattern}')`
+  return `${message} (e.g. ${shown}regex used for validation is '${pattern}')`
 }
 
 function tooLong(text: string, limit: number, unit: 'bytes' | 'characters'): string[] {
@@ -57,19 +57,19 @@ function dns1123Label(text: string): string[] {
   const faults = tooLong(text, 63, 'characters')
   if (matches(LABEL_1123, text)) return faults
   if (matches(SUBDOMAIN_1123, text)) return [...faults, 'must not contain dots']
-  return [...faults, mismatch(WORDS.label1123, LABEL_1123, 'my-name', '123-abc')]
+  return [...faults, mismatch(MESSAGES.label1123, LABEL_1123, 'my-name', '123-abc')]
 }
 
 function dns1123Subdomain(text: string): string[] {
   const faults = tooLong(text, 253, 'characters')
   if (matches(SUBDOMAIN_1123, text)) return faults
-  return [...faults, mismatch(WORDS.subdomain1123, SUBDOMAIN_1123, 'example.com')]
+  return [...faults, mismatch(MESSAGES.subdomain1123, SUBDOMAIN_1123, 'example.com')]
 }
 
 function dns1035Label(text: string): string[] {
   const faults = tooLong(text, 63, 'characters')
   if (matches(LABEL_1035, text)) return faults
-  return [...faults, mismatch(WORDS.label1035, LABEL_1035, 'my-name', 'abc-123')]
+  return [...faults, mismatch(MESSAGES.label1035, LABEL_1035, 'my-name', 'abc-123')]
 }
 
 const QUALIFIED_EXAMPLES = ['MyName', 'my.name', '123-abc']
@@ -78,9 +78,9 @@ function qualifiedName(text: string): string[] {
   const parts = text.split('/')
   const name = parts.at(-1) ?? ''
   if (parts.length > 2) {
-    const words = `a valid label key ${WORDS.qualified}`
+    const message = `a valid label key ${MESSAGES.qualified}`
     return [
-      `${mismatch(words, QUALIFIED, ...QUALIFIED_EXAMPLES)} with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')`,
+      `${mismatch(message, QUALIFIED, ...QUALIFIED_EXAMPLES)} with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')`,
     ]
   }
   const prefix = parts.length === 2 ? parts[0] : undefined
@@ -96,13 +96,13 @@ function prefixFaults(prefix: string | undefined): string[] {
 function nameFaults(name: string): string[] {
   const faults = name === '' ? ['must be non-empty'] : tooLong(name, 63, 'bytes')
   if (matches(QUALIFIED, name)) return faults
-  return [...faults, mismatch(WORDS.qualified, QUALIFIED, ...QUALIFIED_EXAMPLES)]
+  return [...faults, mismatch(MESSAGES.qualified, QUALIFIED, ...QUALIFIED_EXAMPLES)]
 }
 
 function labelValue(text: string): string[] {
   const faults = tooLong(text, 63, 'bytes')
   if (matches(LABEL_VALUE, text)) return faults
-  return [...faults, mismatch(WORDS.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
+  return [...faults, mismatch(MESSAGES.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
 }
 
 /** The validator for a name prefix, which may end in a dash. */

@@ -2,17 +2,17 @@ import { int, type Library, regexOverload, string } from '../run/implementation.
 import type { Regex } from '../types.ts'
 import { CelError, type CelResult, NONE, Optional } from '../values.ts'
 
-function wholes(text: string, pattern: Regex, limit?: number): string[] {
+function wholeMatches(text: string, pattern: Regex, limit?: number): string[] {
   return pattern.matches(text, limit).map(([whole = '']) => whole)
 }
 
 function find(text: string, pattern: Regex): string {
-  return wholes(text, pattern, 1)[0] ?? ''
+  return wholeMatches(text, pattern, 1)[0] ?? ''
 }
 
 /** At most `count` matches; negative means all. */
 function findAll(text: string, pattern: Regex, count: number | bigint = -1): string[] {
-  return count < 0 ? wholes(text, pattern) : wholes(text, pattern, Number(count))
+  return count < 0 ? wholeMatches(text, pattern) : wholeMatches(text, pattern, Number(count))
 }
 
 const EAGER = { eager: true } as const

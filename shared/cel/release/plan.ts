@@ -2,7 +2,7 @@ import { Planner, type PlanOptions, type PlanResult, planWith } from '../run/pla
 import type { CheckedExpression } from '../types.ts'
 import { costsOf } from './costs.ts'
 import { implementationsOf } from './implementations.ts'
-import { ShortCircuitPlanner } from './planner.ts'
+import { ShortCircuitPlanner } from './short-circuit.ts'
 
 /** A `plan` function with the semantics and costs of one Kubernetes minor version. */
 export function releasePlan(

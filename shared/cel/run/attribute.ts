@@ -52,7 +52,7 @@ export function addQualifier(attribute: Attribute, qualifier: Qualifier): void {
  * The step that resolves an attribute. It charges for the qualifiers and then `own`, which is 1 for
  * a standalone attribute and 0 for a branch of a conditional or an index.
  */
-export function resolver(attribute: Attribute, own: number): Step {
+export function attributeStep(attribute: Attribute, own: number): Step {
   const { root, qualifiers } = attribute
   if (root.kind === 'conditional') return paying(conditional(root), own)
   if (root.kind === 'candidates') return paying(candidates(root, qualifiers), own)
@@ -178,8 +178,8 @@ function rootStep(root: Exclude<Root, { kind: 'conditional' | 'candidates' }>): 
 
 function conditional(root: Extract<Root, { kind: 'conditional' }>): Step {
   const { condition } = root
-  const truthy = resolver(root.truthy, 0)
-  const falsy = resolver(root.falsy, 0)
+  const truthy = attributeStep(root.truthy, 0)
+  const falsy = attributeStep(root.falsy, 0)
   return (frame) => {
     const chosen = condition(frame)
     if (chosen === true) return truthy(frame)
@@ -234,7 +234,7 @@ function presence(key: CelValue, optional: boolean): CompiledQualifier {
 }
 
 function computed(attribute: Attribute, optional: boolean): CompiledQualifier {
-  const step = resolver(attribute, 0)
+  const step = attributeStep(attribute, 0)
   return {
     optional,
     get: (frame, value) => {

@@ -74,7 +74,7 @@ export function unaryStep(run: Unary, arg: Step, cost: CallCost): Step {
   return (frame) => {
     const a = arg(frame)
     const result = a instanceof CelError ? a : run(a, frame)
-    if (flat) frame.toilOver(a)
+    if (flat) frame.countScan(a)
     frame.spend(flat ? 1 : cost([a], result))
     return result
   }
@@ -95,13 +95,13 @@ export function binaryStep(run: Binary, left: Step, right: Step, cost: CallCost)
 }
 
 /** Work units for enumerating one key of a map. */
-const KEY_STEPS = 500
+const KEY_WORK = 500
 
 /**
  * String concatenation. JavaScript engines keep the result as a rope until it is read, so the frame
  * remembers its code point count and `a + b + c + …` is charged without flattening it.
  */
-export function joinStep(left: Step, right: Step, cost: CallCost): Step {
+export function concatStep(left: Step, right: Step, cost: CallCost): Step {
   const general = (frame: Frame, a: CelResult, b: CelResult) => {
     const result = a instanceof CelError ? a : b instanceof CelError ? b : arithmetic.add(a, b)
     frame.spend(cost([a, b], result))
@@ -128,7 +128,7 @@ export function equalityStep(left: Step, right: Step, negated: boolean, cost: Eq
     const a = left(frame)
     const b = right(frame)
     const result = a instanceof CelError ? a : b instanceof CelError ? b : compared(a, b, negated)
-    if (isPlainMap(a) || isPlainMap(b)) frame.toil(KEY_STEPS * (sizeOf(a) + sizeOf(b)))
+    if (isPlainMap(a) || isPlainMap(b)) frame.countWork(KEY_WORK * (sizeOf(a) + sizeOf(b)))
     frame.spend(cost(a, b))
     return result
   }
@@ -163,13 +163,14 @@ function unaryBound(impl: Implementation, arg: Step, cost: CallCost): Step {
   const call = impl.call as unknown as (a: CelValue, frame: Frame) => CelResult
   return (frame) => {
     const a = arg(frame)
-    const result = a instanceof CelError ? a : guard(a) ? call(a, frame) : tried(impl, [a], frame)
+    const result =
+      a instanceof CelError ? a : guard(a) ? call(a, frame) : callOrFail(impl, [a], frame)
     frame.spend(flat ? 1 : cost([a], result))
     return result
   }
 }
 
-function tried(impl: Implementation, args: readonly CelValue[], frame: Frame): CelResult {
+function callOrFail(impl: Implementation, args: readonly CelValue[], frame: Frame): CelResult {
   const result = callWith(impl, args, frame)
   return result === undefined ? noSuchOverload(impl.fn) : result
 }
@@ -180,12 +181,12 @@ function binaryBound(impl: Implementation, left: Step, right: Step, cost: CallCo
   // The guards establish the types of the parameters.
   const call = impl.call as unknown as (a: CelValue, b: CelValue, frame: Frame) => CelResult
   const run = (a: CelValue, b: CelValue, frame: Frame) =>
-    guardA(a) && guardB(b) ? call(a, b, frame) : tried(impl, [a, b], frame)
+    guardA(a) && guardB(b) ? call(a, b, frame) : callOrFail(impl, [a, b], frame)
   return (frame) => {
     const a = left(frame)
     const b = right(frame)
     const result = a instanceof CelError ? a : b instanceof CelError ? b : run(a, b, frame)
-    if (flat) frame.toilOver(a)
+    if (flat) frame.countScan(a)
     frame.spend(flat ? 1 : cost([a, b], result))
     return result
   }

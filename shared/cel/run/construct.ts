@@ -103,7 +103,7 @@ const WRAPPERS: ReadonlyMap<string, CelValue> = new Map<string, CelValue>([
   ['google.protobuf.UInt64Value', new Uint(0n)],
 ])
 
-function made(name: string, fields: ReadonlyMap<string, CelValue>): CelValue {
+function messageOf(name: string, fields: ReadonlyMap<string, CelValue>): CelValue {
   const zero = WRAPPERS.get(name)
   if (zero === undefined) return new Message(name, fields)
   const value = fields.get('value')
@@ -128,7 +128,7 @@ export function messageStep(
       } else if (fault.value !== undefined) out.set(field.name, fault.value)
     }
     frame.spend(MESSAGE_COST)
-    return fault instanceof CelError ? fault : made(name, out)
+    return fault instanceof CelError ? fault : messageOf(name, out)
   }
 }
 

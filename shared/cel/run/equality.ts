@@ -20,10 +20,10 @@ import {
   TypeValue,
   Uint,
 } from '../values.ts'
-import { toil } from './frame.ts'
+import { countWork } from './frame.ts'
 
 /** Work units for comparing one element of a list or map. */
-const PART_STEPS = 50
+const PART_WORK = 50
 
 /** CEL equality: never an error; numbers compare across types, values of different types are unequal. */
 export function equals(a: CelValue, b: CelValue): boolean {
@@ -52,7 +52,7 @@ export function equalResult(a: CelValue, b: CelValue): boolean | CelError {
 
 function equalLists(a: CelList, b: CelList): boolean {
   if (a.length !== b.length) return false
-  toil(PART_STEPS * a.length)
+  countWork(PART_WORK * a.length)
   let index = 0
   for (const element of a) {
     const other = Array.isArray(b) ? b[index] : b.at(index)
@@ -68,7 +68,7 @@ function equalMaps(
 ): boolean {
   const size = mapSize(a)
   if (size !== mapSize(b)) return false
-  toil(PART_STEPS * size)
+  countWork(PART_WORK * size)
   for (const [key, value] of mapEntries(a)) {
     const other = mapFind(b, key)
     if (other === undefined || !equals(value, other)) return false

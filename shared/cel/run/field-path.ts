@@ -25,7 +25,7 @@ export function fieldPath(
   return (frame) => {
     let value = base(frame)
     for (let i = 0; i <= last; i++) {
-      if (!isPlainMap(value)) return finish(frame, slow, value, i, own)
+      if (!isPlainMap(value)) return fallBack(frame, slow, value, i, own)
       // i is within the names.
       const name = names[i] as string
       const next = ownField(value, name)
@@ -37,8 +37,8 @@ export function fieldPath(
   }
 }
 
-function paid(frame: Frame, steps: number, value: CelResult): CelResult {
-  frame.spendSteps(steps)
+function paid(frame: Frame, units: number, value: CelResult): CelResult {
+  frame.spendUnits(units)
   return value
 }
 
@@ -46,9 +46,15 @@ function paid(frame: Frame, steps: number, value: CelResult): CelResult {
  * Falls back to the slow path at a value that is not a JSON map. That may evaluate a variable, so
  * the cost so far is charged first.
  */
-function finish(frame: Frame, slow: Apply, value: CelResult, from: number, own: number): CelResult {
+function fallBack(
+  frame: Frame,
+  slow: Apply,
+  value: CelResult,
+  from: number,
+  own: number,
+): CelResult {
   if (value instanceof CelError) return paid(frame, own, value)
-  frame.spendSteps(from)
+  frame.spendUnits(from)
   const found = slow(frame, value, from)
   frame.spend(own)
   return found

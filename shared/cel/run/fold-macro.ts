@@ -21,7 +21,7 @@ export function quantifierStep(loop: Loop, predicate: Step, deciding: boolean): 
     if (range instanceof CelError) return range
     let accu: CelResult = !deciding
     const fault = iterate(frame, loop, range, () => {
-      frame.spendSteps(condition)
+      frame.spendUnits(condition)
       if (accu === deciding) return false
       frame.spend(1)
       const value = predicate(frame)

@@ -46,7 +46,7 @@ export function accumulatorRead(slot: number, init: Step): Step {
 }
 
 /**
- * Binds the iteration variables and calls `turn` for each element until it returns false. One
+ * Binds the iteration variables and calls `body` for each element until it returns false. One
  * variable gets list elements or map keys; two get index and element, or key and value. Returns an
  * error if the range is not iterable.
  */
@@ -54,17 +54,17 @@ export function iterate(
   frame: Frame,
   { first, second }: Loop,
   range: CelValue,
-  turn: () => boolean,
+  body: () => boolean,
 ): CelError | undefined {
   const { locals } = frame
-  if (second !== undefined) return iterateTwo(frame, first, second, range, turn)
+  if (second !== undefined) return iterateTwo(frame, first, second, range, body)
   const elements = isList(range) ? range : isMap(range) ? keysOf(frame, range) : undefined
   if (elements === undefined) {
     return new CelError(`got '${typeName(range)}', expected iterable type`)
   }
   for (const element of elements) {
     locals[first] = element
-    if (!turn()) break
+    if (!body()) break
   }
   return undefined
 }
@@ -91,7 +91,7 @@ function iterateTwo(
   first: number,
   second: number,
   range: CelValue,
-  turn: () => boolean,
+  body: () => boolean,
 ): CelError | undefined {
   const list = isList(range) ? numbered(range) : undefined
   const entries = list ?? (isMap(range) ? entriesOf(frame, range) : undefined)
@@ -102,7 +102,7 @@ function iterateTwo(
   for (const [key, value] of entries) {
     locals[first] = key
     locals[second] = value
-    if (!turn()) break
+    if (!body()) break
   }
   return undefined
 }

@@ -57,7 +57,7 @@ export class Frame {
   readonly #activation: Activation
   #thunks: Map<string, CelResult> | undefined
   #keys: WeakMap<object, readonly string[]> | undefined
-  #toil = 0
+  #work = 0
   #joined: string | undefined
   #joinedRunes = 0
 
@@ -118,16 +118,16 @@ export class Frame {
    * Counts work that CEL's cost model does not charge for, in work units of about a nanosecond.
    * Aborts the run past the bound.
    */
-  toil(steps: number): void {
-    this.#toil += steps
-    if (this.#toil > CEL_MAX_UNPAID_STEPS) {
+  countWork(units: number): void {
+    this.#work += units
+    if (this.#work > CEL_MAX_UNPAID_STEPS) {
       throw new Stop('evaluation', 'the evaluation does far more work than its cost pays for')
     }
   }
 
   /** Counts the work of scanning a long string in a constant-cost call. */
-  toilOver(value: CelResult): void {
-    if (typeof value === 'string' && value.length > LONG_TEXT) this.toil(value.length)
+  countScan(value: CelResult): void {
+    if (typeof value === 'string' && value.length > LONG_TEXT) this.countWork(value.length)
   }
 
   /** Charges a cost and aborts the run past the limit. */
@@ -140,10 +140,10 @@ export class Frame {
    * Equivalent to calling `spend(1)` this many times: the cost stops at the unit that exceeds the
    * limit.
    */
-  spendSteps(steps: number): void {
-    this.cost += steps
+  spendUnits(units: number): void {
+    this.cost += units
     if (this.cost <= this.#limit) return
-    this.cost = Math.max(this.cost - steps, this.#limit) + 1
+    this.cost = Math.max(this.cost - units, this.#limit) + 1
     this.#stop()
   }
 
@@ -175,12 +175,12 @@ export function noSuchOverload(name?: string): CelError {
 /**
  * The current frame. Evaluation is synchronous, so runs can nest (variables) but never interleave.
  */
-let running: Frame | undefined
+let currentFrame: Frame | undefined
 
 /** Sets the current frame and returns the previous one, which the caller must restore. */
-export function begin(frame: Frame | undefined): Frame | undefined {
-  const outer = running
-  running = frame
+export function setCurrentFrame(frame: Frame | undefined): Frame | undefined {
+  const outer = currentFrame
+  currentFrame = frame
   return outer
 }
 
@@ -188,6 +188,6 @@ export function begin(frame: Frame | undefined): Frame | undefined {
  * Counts uncharged work on the current frame, if any. Code that traverses a value must call it: a
  * list that holds another list twice, and so on, is cheap to build but exponential to traverse.
  */
-export function toil(steps: number): void {
-  running?.toil(steps)
+export function countWork(units: number): void {
+  currentFrame?.countWork(units)
 }

@@ -1,7 +1,14 @@
 import type { CheckedExpression, Evaluation } from '../types.ts'
 import { CelError, type CelValue, elementsOf } from '../values.ts'
 import type { Step } from './attribute.ts'
-import { type Activation, BudgetStop, begin, type EvaluateOptions, Frame, Stop } from './frame.ts'
+import {
+  type Activation,
+  BudgetStop,
+  type EvaluateOptions,
+  Frame,
+  Stop,
+  setCurrentFrame,
+} from './frame.ts'
 
 /** The result of a program with its value still a CEL value; `toJson` turns it into JSON. */
 export type RunResult =
@@ -40,7 +47,7 @@ export class Program {
   }
 
   #run(frame: Frame, nested = false): RunResult {
-    const outer = begin(frame)
+    const outer = setCurrentFrame(frame)
     try {
       const value = this.#step(frame)
       if (!(value instanceof CelError)) {
@@ -52,7 +59,7 @@ export class Program {
       if (nested && thrown instanceof BudgetStop) throw thrown
       return stopped(thrown, frame.cost)
     } finally {
-      begin(outer)
+      setCurrentFrame(outer)
     }
   }
 }

@@ -17,7 +17,7 @@ import {
   typeName,
   Uint,
 } from '../values.ts'
-import { toil } from './frame.ts'
+import { countWork } from './frame.ts'
 
 /**
  * The largest result, in string characters plus nodes. Shared references can make a small value
@@ -42,12 +42,12 @@ export function toJson(value: CelValue): JsonValue | CelError {
 function convert(value: CelValue, room: Room): JsonValue | CelError {
   room.left -= typeof value === 'string' ? value.length + 1 : 1
   if (room.left < 0) return new CelError('the value is too large for JSON')
-  toil(PART_STEPS)
+  countWork(PART_WORK)
   return typeof value === 'object' ? objectToJson(value, room) : value
 }
 
 /** Work units for converting one node. */
-const PART_STEPS = 100
+const PART_WORK = 100
 
 function objectToJson(value: CelValue & (object | null), room: Room): JsonValue | CelError {
   if (value === null || value instanceof JsonDouble) return value

@@ -89,8 +89,8 @@ function clauseFault(
   clauses: Clauses,
   typeOf: (node: Node) => Type,
 ): FormatFault | undefined {
-  const unread = unreadable(precision, letter)
-  if (unread !== undefined) return { node: call, message: unread }
+  const syntaxError = clauseSyntaxError(precision, letter)
+  if (syntaxError !== undefined) return { node: call, message: syntaxError }
   const arg = args[index]
   if (arg === undefined) return { node: call, message: `index ${index} out of range` }
   const lower = letter === 'X' ? 'x' : letter
@@ -105,7 +105,7 @@ function clauseFault(
   return { node: bad, message }
 }
 
-function unreadable(precision: string | undefined, letter: string): string | undefined {
+function clauseSyntaxError(precision: string | undefined, letter: string): string | undefined {
   if (precision === undefined) return letter === '' ? 'unexpected end of string' : undefined
   const why = letter === '' ? 'could not find end of precision specifier' : undefined
   if (why !== undefined || precision === '.') {

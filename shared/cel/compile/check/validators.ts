@@ -31,19 +31,19 @@ type Report = (node: Node, message: string) => void
 type Rule = (node: Node, ancestors: readonly Node[]) => void
 
 function rulesOf(environment: Environment, checked: CheckResult, report: Report): Rule[] {
-  const { validations } = environment
+  const { validators } = environment
   const rules: Rule[] = []
-  if (validations.has('homogeneous')) rules.push(oneType(checked, report))
-  if (validations.has('literals')) rules.push(literalArguments(environment, report))
-  if (validations.has('network')) rules.push(addressArguments(report))
-  if (validations.has('format')) rules.push(formatCalls(checked, report, false))
-  if (validations.has('format-mixed')) rules.push(formatCalls(checked, report, true))
+  if (validators.has('homogeneous')) rules.push(homogeneousLiterals(checked, report))
+  if (validators.has('literals')) rules.push(literalArguments(environment, report))
+  if (validators.has('network')) rules.push(addressArguments(report))
+  if (validators.has('format')) rules.push(formatCalls(checked, report, false))
+  if (validators.has('format-mixed')) rules.push(formatCalls(checked, report, true))
   return rules
 }
 
 // --- homogeneous list and map literals
 
-function oneType(checked: CheckResult, report: Report): Rule {
+function homogeneousLiterals(checked: CheckResult, report: Report): Rule {
   return (node, ancestors) => {
     if ((node.k !== 'list' && node.k !== 'map') || isFormatArgument(ancestors)) return
     if (node.k === 'list') sameElements(node, checked, report)

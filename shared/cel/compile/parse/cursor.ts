@@ -4,7 +4,7 @@ import { issueAt, MAX_REPORTED_ISSUES } from '../issues.ts'
 import { type Token, type TokenKind, tokenize } from './lexer.ts'
 
 /** A syntax error that the enclosing list, map or call recovers from. */
-export class Unreadable extends Error {}
+export class SyntaxFault extends Error {}
 
 /** Ends the whole parse. */
 export class Abort extends Error {}
@@ -51,7 +51,7 @@ export class Cursor {
     return this.peek.kind === kind ? this.take() : undefined
   }
 
-  /** Consumes the next token; throws Unreadable if it is not of this kind. */
+  /** Consumes the next token; throws SyntaxFault if it is not of this kind. */
   expect(kind: TokenKind): Token {
     return this.skip(kind) ?? this.unexpected(`'${kind}'`)
   }
@@ -71,21 +71,21 @@ export class Cursor {
     this.issues.push(issueAt('parse', this.#source, offset, message))
   }
 
-  /** Reports the next token and throws Unreadable. */
+  /** Reports the next token and throws SyntaxFault. */
   unexpected(expected: string): never {
     const token = this.peek
     const found = token.kind === 'end' ? '<EOF>' : this.text(token).slice(0, QUOTED_CHARS)
     this.report(token.start, `Syntax error: mismatched input '${found}' expecting ${expected}`)
-    throw new Unreadable()
+    throw new SyntaxFault()
   }
 
   /** Enters a rule; throws Abort when that is one level too many. */
-  deeper(rule: Rule): void {
+  enter(rule: Rule): void {
     this.#depths[rule]++
     if (this.#depths[rule] > CEL_MAX_RECURSION) this.tooDeep(this.peek.start)
   }
 
-  shallower(rule: Rule, levels = 1): void {
+  leave(rule: Rule, levels = 1): void {
     this.#depths[rule] -= levels
   }
 
@@ -95,7 +95,7 @@ export class Cursor {
   }
 
   /**
-   * Runs `read` with error recovery: on Unreadable, skips to the comma or bracket that ends the
+   * Runs `read` with error recovery: on SyntaxFault, skips to the comma or bracket that ends the
    * item and returns undefined. Rethrows if there is no such token.
    */
   recovering<T>(read: () => T): T | undefined {
@@ -103,7 +103,7 @@ export class Cursor {
     try {
       return read()
     } catch (thrown) {
-      if (!(thrown instanceof Unreadable) || !this.#skipItem()) throw thrown
+      if (!(thrown instanceof SyntaxFault) || !this.#skipItem()) throw thrown
       Object.assign(this.#depths, depths)
       return undefined
     }

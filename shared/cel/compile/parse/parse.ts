@@ -3,7 +3,7 @@ import type { ConstNode, ListNode, MapNode, Node, StructNode } from '../../ast.t
 import { Builder, Places } from '../../tree.ts'
 import type { Issue } from '../../types.ts'
 import { codePoints, issueAt, sortIssues } from '../issues.ts'
-import { Abort, Cursor, Unreadable } from './cursor.ts'
+import { Abort, Cursor, SyntaxFault } from './cursor.ts'
 import type { Token, TokenKind } from './lexer.ts'
 import {
   bytesLiteral,
@@ -67,7 +67,7 @@ const OPERAND =
 
 class Parser {
   readonly places = new Places()
-  readonly #at: Cursor
+  readonly #cursor: Cursor
   readonly #macros: MacroTable
   /** Nodes that replace unparsable input. Each comes with an issue, so the tree is never used. */
   readonly #placeholders = new Set<Node>()
@@ -75,7 +75,7 @@ class Parser {
   #height = 0
 
   constructor(cursor: Cursor, macros: MacroTable) {
-    this.#at = cursor
+    this.#cursor = cursor
     this.#macros = macros
   }
 
@@ -83,22 +83,22 @@ class Parser {
   start(): Node | undefined {
     try {
       const ast = this.#expr()
-      if (this.#at.peek.kind !== 'end') this.#at.unexpected('<EOF>')
+      if (this.#cursor.peek.kind !== 'end') this.#cursor.unexpected('<EOF>')
       return ast
     } catch (thrown) {
-      if (thrown instanceof Unreadable || thrown instanceof Abort) return undefined
+      if (thrown instanceof SyntaxFault || thrown instanceof Abort) return undefined
       throw thrown
     }
   }
 
   #raise(height: number, offset: number): void {
     this.#height = height
-    if (height > CEL_MAX_RECURSION) this.#at.tooDeep(offset)
+    if (height > CEL_MAX_RECURSION) this.#cursor.tooDeep(offset)
   }
 
   #id(offset: number): number {
     if (this.places.count >= CEL_MAX_NODES) {
-      this.#at.report(offset, `expression count exceeds limit of ${CEL_MAX_NODES}`)
+      this.#cursor.report(offset, `expression count exceeds limit of ${CEL_MAX_NODES}`)
       throw new Abort()
     }
     return this.places.add(offset)
@@ -107,20 +107,20 @@ class Parser {
   // --- operators
 
   #expr(): Node {
-    this.#at.deeper('expr')
-    const start = this.#at.peek.start
+    this.#cursor.enter('expr')
+    const start = this.#cursor.peek.start
     const condition = this.#logical('||', '_||_')
-    const node = this.#at.peek.kind === '?' ? this.#conditional(condition, start) : condition
-    this.#at.shallower('expr')
+    const node = this.#cursor.peek.kind === '?' ? this.#conditional(condition, start) : condition
+    this.#cursor.leave('expr')
     return node
   }
 
   #conditional(condition: Node, start: number): Node {
     const height = this.#height
-    const question = this.#at.take()
+    const question = this.#cursor.take()
     const yes = this.#logical('||', '_||_')
     const yesHeight = this.#height
-    this.#at.expect(':')
+    this.#cursor.expect(':')
     const no = this.#expr()
     this.#raise(Math.max(height, yesHeight, this.#height) + 1, question.start)
     return this.#call('_?_:_', [condition, yes, no], start, question.start)
@@ -128,23 +128,23 @@ class Parser {
 
   /** A chain of `||` or `&&`, balanced as cel-go balances it. */
   #logical(kind: '||' | '&&', fn: string): Node {
-    const start = this.#at.peek.start
+    const start = this.#cursor.peek.start
     const term = () => (kind === '||' ? this.#logical('&&', '_&&_') : this.#relation())
     const first = term()
-    if (this.#at.peek.kind !== kind) return first
+    if (this.#cursor.peek.kind !== kind) return first
     let height = this.#height
     const chain: Chain = {
       fn,
       terms: [first],
       operators: [],
       starts: [start],
-      ends: [this.#at.end],
+      ends: [this.#cursor.end],
     }
-    while (this.#at.peek.kind === kind) {
-      chain.operators.push(this.#at.take().start)
-      chain.starts.push(this.#at.peek.start)
+    while (this.#cursor.peek.kind === kind) {
+      chain.operators.push(this.#cursor.take().start)
+      chain.starts.push(this.#cursor.peek.start)
       chain.terms.push(term())
-      chain.ends.push(this.#at.end)
+      chain.ends.push(this.#cursor.end)
       height = Math.max(height, this.#height)
     }
     this.#height = height
@@ -163,88 +163,94 @@ class Parser {
   }
 
   #relation(): Node {
-    this.#at.deeper('relation')
-    const start = this.#at.peek.start
+    this.#cursor.enter('relation')
+    const start = this.#cursor.peek.start
     let levels = 1
     let node = this.#calc(LEVEL.sum)
     for (;;) {
-      const operation = INFIX_BY_TOKEN.get(this.#at.peek.kind)
+      const operation = INFIX_BY_TOKEN.get(this.#cursor.peek.kind)
       if (operation?.level !== LEVEL.relation) break
       const height = this.#height
-      this.#at.deeper('relation')
+      this.#cursor.enter('relation')
       levels++
-      const operator = this.#at.take()
-      this.#at.deeper('relation')
+      const operator = this.#cursor.take()
+      this.#cursor.enter('relation')
       const right = this.#calc(LEVEL.sum)
-      this.#at.shallower('relation')
+      this.#cursor.leave('relation')
       this.#raise(Math.max(height, this.#height) + 1, operator.start)
       node = this.#call(operation.fn, [node, right], start, operator.start)
     }
-    this.#at.shallower('relation', levels)
+    this.#cursor.leave('relation', levels)
     return node
   }
 
   /** Arithmetic by precedence climbing: parses operators of precedence `level` or higher. */
   #calc(level: number): Node {
-    this.#at.deeper('calc')
-    const start = this.#at.peek.start
+    this.#cursor.enter('calc')
+    const start = this.#cursor.peek.start
     let levels = 1
     let node = this.#unary()
     for (;;) {
-      const operation = INFIX_BY_TOKEN.get(this.#at.peek.kind)
+      const operation = INFIX_BY_TOKEN.get(this.#cursor.peek.kind)
       if (operation === undefined || operation.level < level) break
       const height = this.#height
-      this.#at.deeper('calc')
+      this.#cursor.enter('calc')
       levels++
-      const operator = this.#at.take()
+      const operator = this.#cursor.take()
       const right = this.#calc(operation.level + 1)
       this.#raise(Math.max(height, this.#height) + 1, operator.start)
       node = this.#call(operation.fn, [node, right], start, operator.start)
     }
-    this.#at.shallower('calc', levels)
+    this.#cursor.leave('calc', levels)
     return node
   }
 
   /** An operand after any number of `!` or of `-`, pairs of which cancel out. */
   #unary(): Node {
-    const first = this.#at.peek
-    if (first.kind === '-' && isNumber(this.#at.kindAt(1))) return this.#member()
+    const first = this.#cursor.peek
+    if (first.kind === '-' && isNumber(this.#cursor.kindAt(1))) return this.#member()
     if (first.kind !== '!' && first.kind !== '-') return this.#member()
     let count = 0
-    while (this.#at.skip(first.kind)) count++
+    while (this.#cursor.skip(first.kind)) count++
     const operand = this.#member()
     if (count % 2 === 0) return operand
     return this.#call(first.kind === '!' ? '!_' : '-_', [operand], first.start, first.start)
   }
 
   #call(fn: string, args: Node[], start: number, place: number): Node {
-    return { k: 'call', id: this.#id(place), pos: [start, this.#at.end], fn, args }
+    return { k: 'call', id: this.#id(place), pos: [start, this.#cursor.end], fn, args }
   }
 
   // --- selections and calls
 
   #member(): Node {
-    this.#at.deeper('member')
-    const start = this.#at.peek.start
+    this.#cursor.enter('member')
+    const start = this.#cursor.peek.start
     let levels = 1
     let node = this.#primary()
-    for (let kind = this.#at.peek.kind; kind === '.' || kind === '['; kind = this.#at.peek.kind) {
-      this.#at.deeper('member')
+    for (
+      let kind = this.#cursor.peek.kind;
+      kind === '.' || kind === '[';
+      kind = this.#cursor.peek.kind
+    ) {
+      this.#cursor.enter('member')
       levels++
       node = kind === '.' ? this.#selection(node, start) : this.#index(node, start)
     }
-    this.#at.shallower('member', levels)
+    this.#cursor.leave('member', levels)
     return node
   }
 
   #selection(operand: Node, start: number): Node {
     const height = this.#height
-    const dot = this.#at.take()
-    const optional = this.#at.skip('?')
+    const dot = this.#cursor.take()
+    const optional = this.#cursor.skip('?')
     const name =
-      this.#at.skip('ident') ?? this.#at.skip('quoted') ?? this.#at.unexpected('IDENTIFIER')
+      this.#cursor.skip('ident') ??
+      this.#cursor.skip('quoted') ??
+      this.#cursor.unexpected('IDENTIFIER')
     const field = this.#fieldName(name)
-    if (optional === undefined && name.kind === 'ident' && this.#at.peek.kind === '(') {
+    if (optional === undefined && name.kind === 'ident' && this.#cursor.peek.kind === '(') {
       return this.#memberCall(operand, field, start)
     }
     this.#raise(height + 1, dot.start)
@@ -253,17 +259,17 @@ class Parser {
       return this.#call('_?._', [operand, key], start, dot.start)
     }
     const id = this.#id(dot.start)
-    return { k: 'select', id, pos: [start, this.#at.end], operand, field }
+    return { k: 'select', id, pos: [start, this.#cursor.end], operand, field }
   }
 
   #fieldName(token: Token): string {
-    const text = this.#at.text(token)
+    const text = this.#cursor.text(token)
     return token.kind === 'quoted' ? text.slice(1, -1) : text
   }
 
   #memberCall(target: Node, name: string, start: number): Node {
     const height = this.#height
-    const open = this.#at.take()
+    const open = this.#cursor.take()
     const args = this.#args()
     this.#raise(Math.max(height, this.#height) + 1, open.start)
     return this.#callOrMacro(name, args, target, start, open.start)
@@ -271,10 +277,10 @@ class Parser {
 
   #index(operand: Node, start: number): Node {
     const height = this.#height
-    const open = this.#at.take()
-    const optional = this.#at.skip('?')
+    const open = this.#cursor.take()
+    const optional = this.#cursor.skip('?')
     const index = this.#enclosed()
-    this.#at.expect(']')
+    this.#cursor.expect(']')
     this.#raise(Math.max(height, this.#height) + 1, open.start)
     const fn = optional === undefined ? '_[_]' : '_[?_]'
     return this.#call(fn, [operand, index], start, open.start)
@@ -289,7 +295,7 @@ class Parser {
   ): Node {
     const expanded = this.#expand(fn, args, target, start, open)
     if (expanded !== undefined) return expanded
-    const pos: [number, number] = [start, this.#at.end]
+    const pos: [number, number] = [start, this.#cursor.end]
     const receiver = target === undefined ? {} : { target }
     return { k: 'call', id: this.#id(open), pos, fn, ...receiver, args }
   }
@@ -307,14 +313,14 @@ class Parser {
         (m) => m.receiver === (target !== undefined) && (m.args ?? args.length) === args.length,
       )
     if (macro === undefined || args.some((arg) => this.#placeholders.has(arg))) return undefined
-    const build = new Builder(this.places, [start, this.#at.end], open)
+    const build = new Builder(this.places, [start, this.#cursor.end], open)
     try {
       const node = macro.expand(build, args, target)
       if (this.places.count > CEL_MAX_NODES) this.#id(open)
       return node
     } catch (thrown) {
       if (!(thrown instanceof MacroFault)) throw thrown
-      this.#at.report(this.places.of(thrown.node), thrown.message)
+      this.#cursor.report(this.places.of(thrown.node), thrown.message)
       return this.#placeholder(open)
     }
   }
@@ -323,12 +329,12 @@ class Parser {
 
   #primary(): Node {
     this.#height = 0
-    const token = this.#at.peek
+    const token = this.#cursor.peek
     switch (token.kind) {
       case 'ident':
         return this.#isMessage(0) ? this.#message() : this.#identOrCall()
       case '.':
-        if (this.#at.kindAt(1) !== 'ident') break
+        if (this.#cursor.kindAt(1) !== 'ident') break
         return this.#isMessage(1) ? this.#message() : this.#identOrCall()
       case '(':
         return this.#nested()
@@ -338,39 +344,39 @@ class Parser {
         return this.#map()
       case 'true':
       case 'false':
-        return this.#literal({ value: { bool: this.#at.take().kind === 'true' } }, token.start)
+        return this.#literal({ value: { bool: this.#cursor.take().kind === 'true' } }, token.start)
       case 'null':
-        this.#at.take()
+        this.#cursor.take()
         return this.#literal({ value: { null: true } }, token.start)
       case '-':
-        if (isNumber(this.#at.kindAt(1))) return this.#number()
+        if (isNumber(this.#cursor.kindAt(1))) return this.#number()
         break
       case 'int':
       case 'uint':
       case 'double':
         return this.#number()
       case 'string':
-        return this.#literal(stringLiteral(this.#at.text(this.#at.take())), token.start)
+        return this.#literal(stringLiteral(this.#cursor.text(this.#cursor.take())), token.start)
       case 'bytes':
-        return this.#literal(bytesLiteral(this.#at.text(this.#at.take())), token.start)
+        return this.#literal(bytesLiteral(this.#cursor.text(this.#cursor.take())), token.start)
       default:
         break
     }
-    return this.#at.unexpected(OPERAND)
+    return this.#cursor.unexpected(OPERAND)
   }
 
   #nested(): Node {
-    this.#at.take()
+    this.#cursor.take()
     const node = this.#enclosed()
-    this.#at.expect(')')
+    this.#cursor.expect(')')
     return node
   }
 
   #number(): Node {
-    const start = this.#at.peek.start
-    const negative = this.#at.skip('-') !== undefined
-    const token = this.#at.take()
-    const text = this.#at.text(token)
+    const start = this.#cursor.peek.start
+    const negative = this.#cursor.skip('-') !== undefined
+    const token = this.#cursor.take()
+    const text = this.#cursor.text(token)
     if (token.kind === 'uint') return this.#literal(uintLiteral(text), start)
     const read = token.kind === 'int' ? intLiteral : doubleLiteral
     return this.#literal(read(text, negative), start)
@@ -385,54 +391,56 @@ class Parser {
   /** A constant node from `start` to the end of the last consumed token. */
   #literal(literal: Literal, start: number): Node {
     const value: ConstNode['value'] = 'value' in literal ? literal.value : { null: true }
-    const node: Node = { k: 'const', id: this.#id(start), pos: [start, this.#at.end], value }
+    const node: Node = { k: 'const', id: this.#id(start), pos: [start, this.#cursor.end], value }
     if ('value' in literal) return node
-    this.#at.report(start, literal.error)
+    this.#cursor.report(start, literal.error)
     this.#placeholders.add(node)
     return node
   }
 
   #identOrCall(): Node {
-    const start = this.#at.peek.start
-    const dot = this.#at.skip('.')
-    const word = this.#at.expect('ident')
-    const text = this.#at.text(word)
-    if (RESERVED.has(text)) this.#at.report(start, `reserved identifier: ${text}`)
+    const start = this.#cursor.peek.start
+    const dot = this.#cursor.skip('.')
+    const word = this.#cursor.expect('ident')
+    const text = this.#cursor.text(word)
+    if (RESERVED.has(text)) this.#cursor.report(start, `reserved identifier: ${text}`)
     const name = dot === undefined ? text : `.${text}`
-    const open = this.#at.skip('(')
+    const open = this.#cursor.skip('(')
     if (open !== undefined) {
       return this.#callOrMacro(name, this.#args(), undefined, start, open.start)
     }
-    return { k: 'ident', id: this.#id(word.start), pos: [start, this.#at.end], name }
+    return { k: 'ident', id: this.#id(word.start), pos: [start, this.#cursor.end], name }
   }
 
   /** True when a message literal (`a.b.C{`) starts `ahead` tokens from here. */
   #isMessage(ahead: number): boolean {
     let at = ahead + 1
-    while (this.#at.kindAt(at) === '.' && this.#at.kindAt(at + 1) === 'ident') at += 2
-    return this.#at.kindAt(at) === '{'
+    while (this.#cursor.kindAt(at) === '.' && this.#cursor.kindAt(at + 1) === 'ident') at += 2
+    return this.#cursor.kindAt(at) === '{'
   }
 
   #message(): Node {
-    const start = this.#at.peek.start
-    let name = this.#at.skip('.') === undefined ? '' : '.'
-    name += this.#at.text(this.#at.take())
-    while (this.#at.skip('.')) name += `.${this.#at.text(this.#at.take())}`
-    const open = this.#at.expect('{')
+    const start = this.#cursor.peek.start
+    let name = this.#cursor.skip('.') === undefined ? '' : '.'
+    name += this.#cursor.text(this.#cursor.take())
+    while (this.#cursor.skip('.')) name += `.${this.#cursor.text(this.#cursor.take())}`
+    const open = this.#cursor.expect('{')
     const fields: StructNode['fields'] = []
     this.#items('}', true, (optional) => {
       const field =
-        this.#at.skip('ident') ?? this.#at.skip('quoted') ?? this.#at.unexpected('IDENTIFIER')
-      const colon = this.#at.expect(':')
+        this.#cursor.skip('ident') ??
+        this.#cursor.skip('quoted') ??
+        this.#cursor.unexpected('IDENTIFIER')
+      const colon = this.#cursor.expect(':')
       const entry = { name: this.#fieldName(field), value: this.#expr(), ...optional }
       this.places.addField(entry, colon.start)
       fields.push(entry)
     })
-    return { k: 'struct', id: this.#id(open.start), pos: [start, this.#at.end], name, fields }
+    return { k: 'struct', id: this.#id(open.start), pos: [start, this.#cursor.end], name, fields }
   }
 
   #list(): Node {
-    const open = this.#at.take()
+    const open = this.#cursor.take()
     const elements: Node[] = []
     const optionals: number[] = []
     this.#items(']', true, (optional) => {
@@ -442,21 +450,21 @@ class Parser {
     const node: ListNode = {
       k: 'list',
       id: this.#id(open.start),
-      pos: [open.start, this.#at.end],
+      pos: [open.start, this.#cursor.end],
       elements,
     }
     return optionals.length === 0 ? node : { ...node, optional: optionals }
   }
 
   #map(): Node {
-    const open = this.#at.take()
+    const open = this.#cursor.take()
     const entries: MapNode['entries'] = []
     this.#items('}', true, (optional) => {
       const key = this.#expr()
-      this.#at.expect(':')
+      this.#cursor.expect(':')
       entries.push({ key, value: this.#expr(), ...optional })
     })
-    return { k: 'map', id: this.#id(open.start), pos: [open.start, this.#at.end], entries }
+    return { k: 'map', id: this.#id(open.start), pos: [open.start, this.#cursor.end], entries }
   }
 
   #args(): Node[] {
@@ -477,21 +485,23 @@ class Parser {
     item: (optional: { optional?: true }) => void,
   ): void {
     let height = 0
-    let more = this.#at.peek.kind !== close && !(literal && this.#loneComma(close))
+    let more = this.#cursor.peek.kind !== close && !(literal && this.#loneComma(close))
     while (more) {
       this.#height = 0
-      this.#at.recovering(() => item(literal && this.#at.skip('?') ? { optional: true } : {}))
+      this.#cursor.recovering(() =>
+        item(literal && this.#cursor.skip('?') ? { optional: true } : {}),
+      )
       height = Math.max(height, this.#height)
-      more = this.#at.skip(',') !== undefined
-      if (literal && this.#at.peek.kind === close) more = false
+      more = this.#cursor.skip(',') !== undefined
+      if (literal && this.#cursor.peek.kind === close) more = false
     }
-    this.#at.expect(close)
+    this.#cursor.expect(close)
     this.#height = height
   }
 
   #loneComma(close: TokenKind): boolean {
-    if (this.#at.peek.kind !== ',' || this.#at.kindAt(1) !== close) return false
-    this.#at.take()
+    if (this.#cursor.peek.kind !== ',' || this.#cursor.kindAt(1) !== close) return false
+    this.#cursor.take()
     return true
   }
 
@@ -499,7 +509,7 @@ class Parser {
    * An expression in brackets. After a syntax error, skips to the bracket and yields a placeholder.
    */
   #enclosed(): Node {
-    return this.#at.recovering(() => this.#expr()) ?? this.#placeholder(this.#at.peek.start)
+    return this.#cursor.recovering(() => this.#expr()) ?? this.#placeholder(this.#cursor.peek.start)
   }
 }
 

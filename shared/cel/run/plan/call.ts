@@ -48,7 +48,7 @@ export function candidatesOf(
  * The step of a library call, bound the way cel-go binds the function. A call without an
  * implementation throws a PlanFault if it was checked, and fails at run time if it was not.
  */
-export function callStep(
+export function libraryCallStep(
   node: CallNode,
   candidates: readonly Implementation[],
   steps: readonly Step[],

@@ -16,7 +16,7 @@ const TYPE_NAMES = new Map<string, TypeValue>(
  * Plans a name the checker has resolved: a variable, or a type as a constant. A leading dot only
  * marks it as not local.
  */
-export function checkedName(spelled: string): PlanNode {
+export function planCheckedName(spelled: string): PlanNode {
   const name = spelled.startsWith('.') ? spelled.slice(1) : spelled
   const type = TYPE_NAMES.get(name)
   if (type !== undefined) return { kind: 'const', value: type }
@@ -27,7 +27,7 @@ export function checkedName(spelled: string): PlanNode {
  * Plans a name of an unchecked tree. It is resolved at run time, inside the container and then
  * outside, and following selections may turn out to be part of it.
  */
-export function uncheckedName(container: string, spelled: string): PlanNode {
+export function planUncheckedName(container: string, spelled: string): PlanNode {
   const absolute = spelled.startsWith('.')
   const parts = absolute || container === '' ? [] : container.split('.')
   const names = parts.map((_, i) => [...parts.slice(0, parts.length - i), spelled].join('.'))

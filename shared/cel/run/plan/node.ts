@@ -1,5 +1,5 @@
 import { type CelResult, Optional } from '../../values.ts'
-import { type Attribute, resolver, type Step } from '../attribute.ts'
+import { type Attribute, attributeStep, type Step } from '../attribute.ts'
 import { Frame } from '../frame.ts'
 
 /** Thrown when a tree cannot be planned; `planWith` turns it into a failed result. */
@@ -28,8 +28,8 @@ export function stepOf(planned: PlanNode, presenceCost: 0 | 1): Step {
     return () => value
   }
   const own = planned.own ?? (planned.attribute.root.kind === 'conditional' ? 0 : 1)
-  if (planned.test !== true) return resolver(planned.attribute, own)
-  const resolve = resolver(planned.attribute, own - 1 + presenceCost)
+  if (planned.test !== true) return attributeStep(planned.attribute, own)
+  const resolve = attributeStep(planned.attribute, own - 1 + presenceCost)
   return (frame) => {
     const value = resolve(frame)
     return value instanceof Optional ? value.value !== undefined : value

@@ -34,10 +34,10 @@ import {
   alternativeStep,
   BINARY,
   binaryStep,
+  concatStep,
   type EqualityCost,
   equalityStep,
   isAlternative,
-  joinStep,
   logicalStep,
   notStrictlyFalseStep,
   UNARY,
@@ -51,8 +51,8 @@ import type { Implementation, Library } from '../implementation.ts'
 import { membershipStep } from '../membership.ts'
 import { Program } from '../program.ts'
 import { regexStep } from '../regex-call.ts'
-import { callStep, candidatesOf, resolvedOverload } from './call.ts'
-import { checkedName, uncheckedName } from './names.ts'
+import { candidatesOf, libraryCallStep, resolvedOverload } from './call.ts'
+import { planCheckedName, planUncheckedName } from './names.ts'
 import { constantOf, PlanFault, type PlanNode, stepOf } from './node.ts'
 
 export interface PlanOptions {
@@ -78,10 +78,10 @@ export type PlanResult = { ok: true; program: Program } | { ok: false; message: 
 export function planWith(
   checked: CheckedExpression,
   options: PlanOptions & { costs: Costs },
-  Kind = Planner,
+  PlannerClass = Planner,
 ): PlanResult {
   try {
-    const planner = new Kind(options)
+    const planner = new PlannerClass(options)
     const step = stepOf(planner.plan(checked.ast), planner.presenceCost)
     return { ok: true, program: new Program(checked, step, planner.slots) }
   } catch (thrown) {
@@ -147,7 +147,9 @@ export class Planner {
       }
     }
     const { container } = this.#options
-    return container === undefined ? checkedName(node.name) : uncheckedName(container, node.name)
+    return container === undefined
+      ? planCheckedName(node.name)
+      : planUncheckedName(container, node.name)
   }
 
   #select(node: SelectNode): PlanNode {
@@ -181,7 +183,7 @@ export class Planner {
   #list(node: ListNode): PlanNode {
     const elements = node.elements.map((element) => this.plan(element))
     const steps = elements.map((element) => stepOf(element, this.presenceCost))
-    return this.#folded(elements, listStep(steps, new Set(node.optional)))
+    return this.#foldConstants(elements, listStep(steps, new Set(node.optional)))
   }
 
   #map(node: MapNode): PlanNode {
@@ -196,11 +198,11 @@ export class Planner {
         optional: entry.optional === true,
       }
     })
-    return this.#folded(parts, mapStep(entries))
+    return this.#foldConstants(parts, mapStep(entries))
   }
 
   /** Folds a list or map literal of constants, in the profiles that optimise. */
-  #folded(parts: readonly PlanNode[], step: Step): PlanNode {
+  #foldConstants(parts: readonly PlanNode[], step: Step): PlanNode {
     if (!this.#optimize || !parts.every((part) => part.kind === 'const')) {
       return { kind: 'step', step }
     }
@@ -326,7 +328,7 @@ export class Planner {
       return { kind: 'step', step }
     }
     if (resolvedOverload(node) === 'add_string') {
-      return { kind: 'step', step: joinStep(left, right, this.#cost(node)) }
+      return { kind: 'step', step: concatStep(left, right, this.#cost(node)) }
     }
     const run = Object.hasOwn(BINARY, node.fn) ? BINARY[node.fn] : undefined
     if (run === undefined) return optionalCall(node.fn, left, right)
@@ -356,10 +358,10 @@ export class Planner {
     if (impl?.regex !== undefined) {
       return { kind: 'step', step: this.#regex(impl, impl.regex, args, steps, cost) }
     }
-    const step = callStep(node, candidates, steps, cost)
+    const step = libraryCallStep(node, candidates, steps, cost)
     const [only, more] = args
     const conversion = CONVERSIONS.has(node.fn) && more === undefined && only?.kind === 'const'
-    return this.#optimize && conversion ? converted(step) : { kind: 'step', step }
+    return this.#optimize && conversion ? foldConversion(step) : { kind: 'step', step }
   }
 
   #regex(
@@ -388,7 +390,7 @@ export class Planner {
 }
 
 /** Folds the conversion of a constant; throws a PlanFault if it fails. */
-function converted(step: Step): PlanNode {
+function foldConversion(step: Step): PlanNode {
   const value = constantOf(step)
   if (value instanceof CelError) throw new PlanFault(value.message)
   return { kind: 'const', value }

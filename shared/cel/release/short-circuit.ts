@@ -42,15 +42,15 @@ export class ShortCircuitPlanner extends Planner {
       case 'call':
         return this.#call(node)
       case 'list':
-        return this.#after(node, node.elements, untilError)
+        return this.#operandsFirst(node, node.elements, untilError)
       case 'map':
-        return this.#after(
+        return this.#operandsFirst(
           node,
           node.entries.flatMap(({ key, value }) => [key, value]),
           untilError,
         )
       case 'struct':
-        return this.#after(
+        return this.#operandsFirst(
           node,
           node.fields.map(({ value }) => value),
           untilError,
@@ -66,7 +66,7 @@ export class ShortCircuitPlanner extends Planner {
     const { fn, target, args } = node
     if (UNCHANGED.has(fn) || isAlternative(fn)) return super.plan(node)
     const wrap = EQUALITIES.has(fn) ? equality : ORDERINGS.has(fn) ? ordering : untilError
-    return this.#after(node, target === undefined ? args : [target, ...args], wrap)
+    return this.#operandsFirst(node, target === undefined ? args : [target, ...args], wrap)
   }
 
   /** An empty string or empty bytes is accepted as an empty range. */
@@ -76,10 +76,10 @@ export class ShortCircuitPlanner extends Planner {
       const value = range(frame)
       return value === '' || (value instanceof Uint8Array && value.length === 0) ? [] : value
     }
-    return this.#with(node, [[node.range, { kind: 'step', step }]])
+    return this.#withStandIns(node, [[node.range, { kind: 'step', step }]])
   }
 
-  #after(node: Node, parts: readonly Node[], wrap: typeof untilError): PlanNode {
+  #operandsFirst(node: Node, parts: readonly Node[], wrap: typeof untilError): PlanNode {
     const operands: Operand[] = []
     const standIns = parts.map((part): [Node, PlanNode] => {
       const planned = this.plan(part)
@@ -89,11 +89,11 @@ export class ShortCircuitPlanner extends Planner {
       if (planned.kind === 'const') return [part, planned]
       return [part, { kind: 'step', step: (frame) => frame.locals[slot] ?? null }]
     })
-    const whole = this.#with(node, standIns)
+    const whole = this.#withStandIns(node, standIns)
     return whole.kind === 'step' ? { kind: 'step', step: wrap(operands, whole.step) } : whole
   }
 
-  #with(node: Node, standIns: readonly [Node, PlanNode][]): PlanNode {
+  #withStandIns(node: Node, standIns: readonly [Node, PlanNode][]): PlanNode {
     for (const [part, standIn] of standIns) this.#standIns.set(part, standIn)
     const planned = super.plan(node)
     for (const [part] of standIns) this.#standIns.delete(part)
