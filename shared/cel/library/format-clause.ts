@@ -1,13 +1,6 @@
 import { toHex, utf8 } from '../../bytes.ts'
-import {
-  CelError,
-  type CelResult,
-  type CelValue,
-  compareStrings,
-  isInt,
-  typeName,
-  Uint,
-} from '../values.ts'
+import { compareStrings } from '../code-points.ts'
+import { CelError, type CelResult, type CelValue, isInt, typeName, Uint } from '../values.ts'
 
 /** Digits after the point when a clause names none. */
 export const DEFAULT_PRECISION = 6

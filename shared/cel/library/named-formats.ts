@@ -1,5 +1,6 @@
+import { utf8Length } from '../code-points.ts'
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
-import { type CelValue, NONE, Opaque, Optional, utf8Length } from '../values.ts'
+import { type CelValue, NONE, Opaque, Optional } from '../values.ts'
 import { requestUrlFault } from './url.ts'
 
 /** Returns the validation errors; empty for a valid string. */

@@ -1,3 +1,4 @@
+import { runeCount } from '../code-points.ts'
 import {
   CelError,
   type CelResult,
@@ -14,7 +15,6 @@ import {
   mapFind,
   normalInt,
   Optional,
-  runeCount,
   sizeOf,
   Timestamp,
   toNumber,

@@ -8,11 +8,8 @@ import {
   typeName,
 } from '../values.ts'
 import { type Apply, type FieldPath, fieldPath } from './field-path.ts'
-import type { Frame } from './frame.ts'
+import type { Frame, Step } from './frame.ts'
 import { qualify, qualifyIfPresent, testPresence } from './qualify.ts'
-
-/** The closure that evaluates one node and charges its cost; cel-go's Interpretable. */
-export type Step = (frame: Frame) => CelResult
 
 /**
  * As in cel-go, a variable or computed value with its qualifiers (selections and indexes). Each

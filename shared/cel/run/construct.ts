@@ -12,8 +12,7 @@ import {
   typeName,
   Uint,
 } from '../values.ts'
-import type { Step } from './attribute.ts'
-import type { Frame } from './frame.ts'
+import type { Frame, Step } from './frame.ts'
 
 /** Cost of making a list. */
 export const LIST_COST = 10

@@ -1,4 +1,5 @@
 import { JsonDouble } from '../../json.ts'
+import { compareStrings } from '../code-points.ts'
 import {
   CelError,
   type CelList,
@@ -6,7 +7,6 @@ import {
   CelObject,
   type CelValue,
   compareBytes,
-  compareStrings,
   Duration,
   isList,
   isMap,

@@ -1,7 +1,6 @@
 import { CelError, CelMap, type CelResult, type CelValue, isMap } from '../values.ts'
-import type { Step } from './attribute.ts'
 import { iterate, type Loop } from './fold.ts'
-import { type Frame, noSuchOverload } from './frame.ts'
+import { type Frame, noSuchOverload, type Step } from './frame.ts'
 import { insertEntry, insertMap } from './insert.ts'
 
 /**

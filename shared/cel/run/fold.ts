@@ -1,6 +1,5 @@
 import { CelError, CelMap, type CelValue, isList, isMap, typeName } from '../values.ts'
-import type { Step } from './attribute.ts'
-import type { Frame } from './frame.ts'
+import type { Frame, Step } from './frame.ts'
 
 /** The range of a comprehension, and the local slots of its iteration variables. */
 export interface Loop {

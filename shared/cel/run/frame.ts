@@ -1,6 +1,7 @@
 import { CEL_MAX_UNPAID_STEPS, CEL_PER_CALL_COST } from '../../limits.ts'
+import { runeCount } from '../code-points.ts'
 import type { Budget, Host } from '../types.ts'
-import { CelError, type CelResult, type CelValue, runeCount } from '../values.ts'
+import { CelError, type CelResult, type CelValue } from '../values.ts'
 
 /** Variable bindings: plain JSON, a CEL value, or a thunk that is called on first use. */
 export type Activation = Readonly<Record<string, unknown>>
@@ -191,3 +192,6 @@ export function setCurrentFrame(frame: Frame | undefined): Frame | undefined {
 export function countWork(units: number): void {
   currentFrame?.countWork(units)
 }
+
+/** The closure that evaluates one node and charges its cost; cel-go's Interpretable. */
+export type Step = (frame: Frame) => CelResult

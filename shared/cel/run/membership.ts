@@ -10,8 +10,8 @@ import {
   UINT_MAX,
   Uint,
 } from '../values.ts'
-import type { Step } from './attribute.ts'
 import { isNumeric } from './equality.ts'
+import type { Step } from './frame.ts'
 
 interface NumberSets {
   ints: Set<number | bigint>

@@ -1,11 +1,11 @@
 import type { CheckedExpression, Evaluation } from '../types.ts'
 import { CelError, type CelValue, elementsOf } from '../values.ts'
-import type { Step } from './attribute.ts'
 import {
   type Activation,
   BudgetStop,
   type EvaluateOptions,
   Frame,
+  type Step,
   Stop,
   setCurrentFrame,
 } from './frame.ts'

@@ -1,8 +1,7 @@
 import type { Regex, RegexEngine } from '../types.ts'
 import { CelError, type CelResult, type CelValue } from '../values.ts'
-import type { Step } from './attribute.ts'
 import type { CallCost } from './cost/standard.ts'
-import { noSuchOverload } from './frame.ts'
+import { noSuchOverload, type Step } from './frame.ts'
 import { accepts, type Implementation } from './implementation.ts'
 
 /**

@@ -1,3 +1,4 @@
+import { utf8Length } from '../../code-points.ts'
 import {
   type CelResult,
   type CelValue,
@@ -6,7 +7,6 @@ import {
   mapEntries,
   Opaque,
   sizeOf,
-  utf8Length,
 } from '../../values.ts'
 import { extensionCost } from './extensions.ts'
 import {

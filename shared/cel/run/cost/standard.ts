@@ -1,4 +1,5 @@
-import { type CelResult, runeCount, sizeOf } from '../../values.ts'
+import { runeCount } from '../../code-points.ts'
+import { type CelResult, sizeOf } from '../../values.ts'
 
 /** What a call costs, given its arguments (receiver first, errors included) and its result. */
 export type CallCost = (args: readonly CelResult[], result: CelResult) => number

@@ -1,8 +1,8 @@
 import type { CallNode } from '../../ast.ts'
-import type { Step } from '../attribute.ts'
-import { boundStep, dispatchStep, singletonStep } from '../call.ts'
 import type { CallCost } from '../cost/standard.ts'
+import type { Step } from '../frame.ts'
 import type { Implementation, Library } from '../implementation.ts'
+import { boundStep, dispatchStep, singletonStep } from '../library-call.ts'
 import { PlanFault } from './node.ts'
 
 const FUNCTIONS = new WeakMap<Library, ReadonlyMap<string, readonly Implementation[]>>()

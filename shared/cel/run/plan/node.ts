@@ -1,6 +1,6 @@
 import { type CelResult, Optional } from '../../values.ts'
-import { type Attribute, attributeStep, type Step } from '../attribute.ts'
-import { Frame } from '../frame.ts'
+import { type Attribute, attributeStep } from '../attribute.ts'
+import { Frame, type Step } from '../frame.ts'
 
 /** Thrown when a tree cannot be planned; `planWith` turns it into a failed result. */
 export class PlanFault {

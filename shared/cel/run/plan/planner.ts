@@ -23,13 +23,7 @@ import type {
 import { type MacroShape, macroShape } from '../../macro-shape.ts'
 import type { CheckedExpression, Profile, RegexEngine } from '../../types.ts'
 import { CelError } from '../../values.ts'
-import {
-  type Attribute,
-  addQualifier,
-  invalidKey,
-  type Qualifier,
-  type Step,
-} from '../attribute.ts'
+import { type Attribute, addQualifier, invalidKey, type Qualifier } from '../attribute.ts'
 import {
   alternativeStep,
   BINARY,
@@ -47,6 +41,7 @@ import { constValue, LIST_COST, listStep, MAP_COST, mapStep, messageStep } from 
 import { type CallCost, type Costs, one } from '../cost/standard.ts'
 import { accumulatorRead, foldStep, type Loop } from '../fold.ts'
 import { collectStep, insertAllStep, insertStep, quantifierStep } from '../fold-macro.ts'
+import type { Step } from '../frame.ts'
 import type { Implementation, Library } from '../implementation.ts'
 import { membershipStep } from '../membership.ts'
 import { Program } from '../program.ts'
