@@ -1,3 +1,4 @@
+import { runeCount } from '../code-points.ts'
 import type { Issue } from '../types.ts'
 
 /** The most issues listed for one expression, as in cel-go. The rest are only counted. */
@@ -20,19 +21,7 @@ export function issueAt(
     line++
     lineStart = i + 1
   }
-  return { phase, message, offset: at, line, column: codePoints(source, lineStart, at) + 1 }
-}
-
-/** Code points of `text` between two UTF-16 offsets. */
-export function codePoints(text: string, from = 0, to = text.length): number {
-  let count = 0
-  for (let i = from; i < to; i++) {
-    const unit = text.charCodeAt(i)
-    const pair = unit >= 0xd800 && unit < 0xdc00 && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00
-    if (pair && i + 1 < to) i++
-    count++
-  }
-  return count
+  return { phase, message, offset: at, line, column: runeCount(source.slice(lineStart, at)) + 1 }
 }
 
 /** Issues in source order, without duplicates. */

@@ -4,6 +4,7 @@ import { toHex, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { goJson, isJsonObject, JsonDouble, type JsonValue, parseJson } from '../../json.ts'
 import { withDoubles } from '../doubles.ts'
+import { TIMESTAMP_MIN } from '../run/arithmetic.ts'
 import {
   any,
   double,
@@ -165,11 +166,8 @@ function toCron({ ns }: Timestamp): string {
  */
 function truncate({ ns }: Timestamp, { ns: step }: { ns: bigint }): CelResult {
   if (step <= 0n) return new Timestamp(ns)
-  return new Timestamp(floorTo(ns - YEAR_1, step) + YEAR_1)
+  return new Timestamp(floorTo(ns - TIMESTAMP_MIN, step) + TIMESTAMP_MIN)
 }
-
-/** The start of the year 1, in nanoseconds of the epoch. */
-const YEAR_1 = -62_135_596_800_000_000_000n
 
 function floorTo(ns: bigint, step: bigint): bigint {
   const rest = ns % step

@@ -212,7 +212,7 @@ function sorted(values: CelValue[], keys: CelValue[]): CelValue[] {
 }
 
 /** Name of an element type in the overload ids of cel-go's list library. */
-function runtimeName(name: string): string {
+export function runtimeName(name: string): string {
   if (name === 'duration') return 'google.protobuf.Duration'
   return name === 'timestamp' ? 'google.protobuf.Timestamp' : name
 }

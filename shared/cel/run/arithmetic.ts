@@ -22,6 +22,7 @@ import {
   Uint,
 } from '../values.ts'
 import { compare, equals } from './equality.ts'
+import { noSuchOverload } from './frame.ts'
 
 const OVERFLOW = 'integer overflow'
 const UNSIGNED_OVERFLOW = 'unsigned integer overflow'
@@ -58,10 +59,6 @@ function moved(timestamp: Timestamp, ns: bigint): CelResult {
   return checkedTimestamp(timestamp.ns + ns, timestamp.offset)
 }
 
-function unsupported(fn: string): CelError {
-  return new CelError(`no such overload: ${fn}`)
-}
-
 /** A result of double arithmetic on two safe integers, when it is exact; otherwise undefined. */
 function exact(value: number): number | undefined {
   // Adding 0 turns -0 into 0: an int has no negative zero.
@@ -70,21 +67,21 @@ function exact(value: number): number | undefined {
 
 /** `a + b`. */
 export function add(a: CelValue, b: CelValue): CelResult {
-  if (typeof a === 'string') return typeof b === 'string' ? a + b : unsupported('_+_')
+  if (typeof a === 'string') return typeof b === 'string' ? a + b : noSuchOverload('_+_')
   if (isInt(a)) {
-    if (!isInt(b)) return unsupported('_+_')
+    if (!isInt(b)) return noSuchOverload('_+_')
     const sum = typeof a === 'number' && typeof b === 'number' ? exact(a + b) : undefined
     return sum ?? checkedInt(BigInt(a) + BigInt(b))
   }
-  if (isList(a)) return isList(b) ? concatLists(a, b) : unsupported('_+_')
-  if (isDouble(a)) return isDouble(b) ? double(toNumber(a) + toNumber(b)) : unsupported('_+_')
+  if (isList(a)) return isList(b) ? concatLists(a, b) : noSuchOverload('_+_')
+  if (isDouble(a)) return isDouble(b) ? double(toNumber(a) + toNumber(b)) : noSuchOverload('_+_')
   if (a instanceof Uint)
-    return b instanceof Uint ? checkedUint(a.value + b.value) : unsupported('_+_')
+    return b instanceof Uint ? checkedUint(a.value + b.value) : noSuchOverload('_+_')
   if (a instanceof Timestamp && b instanceof Duration) return moved(a, b.ns)
   if (a instanceof Duration && b instanceof Timestamp) return moved(b, a.ns)
   if (a instanceof Duration && b instanceof Duration) return checkedDuration(a.ns + b.ns)
   if (a instanceof Uint8Array && b instanceof Uint8Array) return concatBytes(a, b)
-  return unsupported('_+_')
+  return noSuchOverload('_+_')
 }
 
 function concatBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
@@ -105,7 +102,7 @@ export function subtract(a: CelValue, b: CelValue): CelResult {
   if (a instanceof Timestamp && b instanceof Duration) return moved(a, -b.ns)
   if (a instanceof Timestamp && b instanceof Timestamp) return checkedDuration(a.ns - b.ns)
   if (a instanceof Duration && b instanceof Duration) return checkedDuration(a.ns - b.ns)
-  return unsupported('_-_')
+  return noSuchOverload('_-_')
 }
 
 /** `a * b`. */
@@ -116,7 +113,7 @@ export function multiply(a: CelValue, b: CelValue): CelResult {
   }
   if (isDouble(a) && isDouble(b)) return double(toNumber(a) * toNumber(b))
   if (a instanceof Uint && b instanceof Uint) return checkedUint(a.value * b.value)
-  return unsupported('_*_')
+  return noSuchOverload('_*_')
 }
 
 /** `a / b`. */
@@ -130,7 +127,7 @@ export function divide(a: CelValue, b: CelValue): CelResult {
   if (a instanceof Uint && b instanceof Uint) {
     return b.value === 0n ? new CelError('division by zero') : new Uint(a.value / b.value)
   }
-  return unsupported('_/_')
+  return noSuchOverload('_/_')
 }
 
 /** `a % b`; the sign is that of `a`. */
@@ -145,7 +142,7 @@ export function modulo(a: CelValue, b: CelValue): CelResult {
   if (a instanceof Uint && b instanceof Uint) {
     return b.value === 0n ? new CelError('modulus by zero') : new Uint(a.value % b.value)
   }
-  return unsupported('_%_')
+  return noSuchOverload('_%_')
 }
 
 /** `-a`. */
@@ -153,12 +150,12 @@ export function negate(a: CelValue): CelResult {
   if (isInt(a)) return typeof a === 'number' ? 0 - a : checkedInt(-a)
   if (isDouble(a)) return double(-toNumber(a))
   if (a instanceof Duration) return checkedDuration(-a.ns)
-  return unsupported('-_')
+  return noSuchOverload('-_')
 }
 
 /** `!a`. */
 export function not(a: CelValue): CelResult {
-  return typeof a === 'boolean' ? !a : unsupported('!_')
+  return typeof a === 'boolean' ? !a : noSuchOverload('!_')
 }
 
 /** `a < b`, `a <= b`, `a > b`, `a >= b`. */
@@ -166,7 +163,7 @@ export function relation(fn: string, holds: (order: number) => boolean) {
   return (a: CelValue, b: CelValue): CelResult => {
     const order = compare(a, b)
     if (!(order instanceof CelError)) return holds(order)
-    return order.message === 'no such overload' ? unsupported(fn) : order
+    return order.message === 'no such overload' ? noSuchOverload(fn) : order
   }
 }
 
@@ -176,13 +173,13 @@ export function contains(a: CelValue, b: CelValue): CelResult {
     for (const element of b) if (equals(a, element)) return true
     return false
   }
-  return isMap(b) ? mapFind(b, a) !== undefined : unsupported('@in')
+  return isMap(b) ? mapFind(b, a) !== undefined : noSuchOverload('@in')
 }
 
 /** `size(a)`. */
 export function size(a: CelValue): CelResult {
   if (typeof a === 'string') return runeCount(a)
   if (isList(a) || a instanceof Uint8Array) return a.length
-  if (a instanceof Optional || !isMap(a)) return unsupported('size')
+  if (a instanceof Optional || !isMap(a)) return noSuchOverload('size')
   return sizeOf(a)
 }

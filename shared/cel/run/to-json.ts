@@ -11,6 +11,7 @@ import {
   isList,
   Message,
   mapEntries,
+  normalInt,
   Opaque,
   Optional,
   Timestamp,
@@ -54,7 +55,7 @@ function objectToJson(value: CelValue & (object | null), room: Room): JsonValue 
   if (isList(value)) return listToJson(value, room)
   if (value instanceof Uint8Array) return convert(toBase64(value), room)
   if (value instanceof CelMap || !(value instanceof CelObject)) return mapToJson(value, room)
-  if (value instanceof Uint) return integer(value.value)
+  if (value instanceof Uint) return normalInt(value.value)
   if (value instanceof Timestamp) return timestampToString(value)
   if (value instanceof Duration) return durationToString(value)
   if (value instanceof Opaque) return value.key
@@ -63,11 +64,6 @@ function objectToJson(value: CelValue & (object | null), room: Room): JsonValue 
   }
   if (value instanceof Message) return fieldsToJson(value.fields, room)
   return new CelError(`no JSON for a value of type ${typeName(value)}`)
-}
-
-function integer(value: bigint): number | bigint {
-  const narrow = Number(value)
-  return Number.isSafeInteger(narrow) ? narrow : value
 }
 
 function listToJson(values: Iterable<CelValue>, room: Room): JsonValue | CelError {

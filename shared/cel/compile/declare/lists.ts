@@ -1,3 +1,4 @@
+import { runtimeName } from '../../library/lists.ts'
 import { type FunctionDeclaration, fn, member, overload } from './declaration.ts'
 
 /** Types with an order. */
@@ -11,12 +12,6 @@ const COMPARABLE = [
   'string',
   'bytes',
 ] as const
-
-/** Names of those types in the overload ids of cel-go's list library, which uses run-time names. */
-function runtimeName(type: (typeof COMPARABLE)[number]): string {
-  if (type === 'duration') return 'google.protobuf.Duration'
-  return type === 'timestamp' ? 'google.protobuf.Timestamp' : type
-}
 
 /** cel-go's list library at version 3. */
 export const LIST_EXTENSION_FUNCTIONS: readonly FunctionDeclaration[] = [

@@ -1,12 +1,9 @@
 import { concat, toBase64, utf8 } from '../../../bytes.ts'
 import type { ConstNode } from '../../ast.ts'
+import { INT_MAX, INT_MIN, UINT_MAX } from '../../values.ts'
 
 /** The value of a literal token, or an error message. */
 export type Literal = { value: ConstNode['value'] } | { error: string }
-
-const INT_MAX = 2n ** 63n - 1n
-const INT_MIN = -(2n ** 63n)
-const UINT_MAX = 2n ** 64n - 1n
 
 /** The int of `12`, `0x1f`, or of either after a minus sign. */
 export function intLiteral(text: string, negative: boolean): Literal {

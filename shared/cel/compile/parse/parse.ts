@@ -1,8 +1,9 @@
 import { CEL_MAX_EXPRESSION_CHARS, CEL_MAX_NODES, CEL_MAX_RECURSION } from '../../../limits.ts'
 import type { ConstNode, ListNode, MapNode, Node, StructNode } from '../../ast.ts'
+import { runeCount } from '../../code-points.ts'
 import { Builder, Places } from '../../tree.ts'
 import type { Issue } from '../../types.ts'
-import { codePoints, issueAt, sortIssues } from '../issues.ts'
+import { issueAt, sortIssues } from '../issues.ts'
 import { Abort, Cursor, SyntaxFault } from './cursor.ts'
 import type { Token, TokenKind } from './lexer.ts'
 import {
@@ -42,7 +43,7 @@ export function parse(source: string, macros: MacroTable): ParseResult {
 
 function sizeIssue(source: string): Issue | undefined {
   if (source.length <= CEL_MAX_EXPRESSION_CHARS) return undefined
-  const size = codePoints(source)
+  const size = runeCount(source)
   if (size <= CEL_MAX_EXPRESSION_CHARS) return undefined
   const message = `expression code point size exceeds limit: size: ${size}, limit ${CEL_MAX_EXPRESSION_CHARS}`
   const end = Array.from(source.slice(0, 2 * CEL_MAX_EXPRESSION_CHARS))

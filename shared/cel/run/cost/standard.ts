@@ -42,9 +42,7 @@ export function comparisonCost(a: CelResult, b: CelResult): number {
     if (shorter <= 10) return shorter === 0 ? 0 : 1
     return scaled(Math.min(runeCount(a), runeCount(b)), TRAVERSAL)
   }
-  if (isScalar(a) || isScalar(b)) {
-    return isScalar(a) && isScalar(b) ? 1 : scaled(Math.min(sizeOf(a), sizeOf(b)), TRAVERSAL)
-  }
+  if (isScalar(a) && isScalar(b)) return 1
   return scaled(Math.min(sizeOf(a), sizeOf(b)), TRAVERSAL)
 }
 
