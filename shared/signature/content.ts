@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import type { Descriptor, Repository } from '../registry/types.ts'
+import type { Descriptor, Repository, ResolvedImage } from '../registry/types.ts'
 import type { Artifact, OpenedBundle } from './sigstore/types.ts'
 import type { Candidate } from './types.ts'
 
@@ -81,4 +81,10 @@ export interface FoundSignatures<Content = SignedContent> {
   signatures: readonly FoundSignature<Content>[]
   /** A lower bound on the number left out because of a limit. */
   omitted: number
+}
+
+/** The subject of a resolved image. It is a copy: take it before the first await. */
+export function toSubject({ repository, descriptor }: ResolvedImage): Subject {
+  const { host, repository: name } = repository
+  return { repository: { host, repository: name }, digest: descriptor.digest }
 }

@@ -6,7 +6,8 @@ import { dig, digestHex, malformed, quote, readJson } from './untrusted.ts'
 /** Predicate type of the statement that signs an image; every other type is an attestation, not a signature. */
 export const SIGN_PREDICATE = 'https://sigstore.dev/cosign/sign/v1'
 
-const STATEMENT_TYPES: ReadonlySet<string> = new Set([
+/** The accepted values of `_type`. */
+export const STATEMENT_TYPES: ReadonlySet<string> = new Set([
   'https://in-toto.io/Statement/v0.1',
   'https://in-toto.io/Statement/v1',
 ])

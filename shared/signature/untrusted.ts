@@ -23,9 +23,9 @@ export function isContentFault(error: AdmissionError): boolean {
   return CONTENT_FAULTS.has(error.code)
 }
 
-/** The error for content that is not a valid signature of this image. */
-export function malformed(reason: string): AdmissionError {
-  return new AdmissionError('SIGNATURE_MALFORMED', reason)
+/** The error for published content that is malformed or does not sign this image. */
+export function malformed(reason: string, cause?: unknown): AdmissionError {
+  return new AdmissionError('SIGNATURE_MALFORMED', reason, { cause })
 }
 
 /** Parses untrusted JSON. Throws `JSON_INVALID`, also for too many values for its size. */

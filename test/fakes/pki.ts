@@ -259,3 +259,23 @@ export function pemOf({ der: bytes }: Pick<Minted, 'der'>): string {
       .match(/.{1,64}/g) ?? []
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`
 }
+
+/** A DER element without its tag and length. */
+export function contentOf(element: Uint8Array): Uint8Array {
+  const first = element[1]!
+  return element.subarray(first < 0x80 ? 2 : 2 + (first & 0x7f))
+}
+
+/** The elements inside a DER element. */
+export function childrenOf(element: Uint8Array): Uint8Array[] {
+  const out: Uint8Array[] = []
+  for (let rest = contentOf(element); rest.length > 0; ) {
+    const first = rest[1]!
+    const octets = first < 0x80 ? 0 : first & 0x7f
+    let length = octets === 0 ? first : 0
+    for (let i = 0; i < octets; i++) length = length * 256 + rest[2 + i]!
+    out.push(rest.subarray(0, 2 + octets + length))
+    rest = rest.subarray(2 + octets + length)
+  }
+  return out
+}

@@ -12,6 +12,7 @@ import {
   NULL,
   signDer,
 } from '#test/fakes/pki.ts'
+import { childrenOf, contentOf } from './pki.ts'
 
 /** Builds OCSP responses and CRLs; tests can corrupt every part. */
 
@@ -230,23 +231,4 @@ function publicBits({ keys }: Minted): Uint8Array {
 /** The INTEGER as it stands in the certificate: the member after the version. */
 function serialOf({ der: bytes }: Minted): Uint8Array {
   return childrenOf(childrenOf(bytes)[0]!)[1]!
-}
-
-function contentOf(element: Uint8Array): Uint8Array {
-  const first = element[1]!
-  return element.subarray(first < 0x80 ? 2 : 2 + (first & 0x7f))
-}
-
-/** Elements inside an element. */
-function childrenOf(element: Uint8Array): Uint8Array[] {
-  const out: Uint8Array[] = []
-  for (let rest = contentOf(element); rest.length > 0; ) {
-    const first = rest[1]!
-    const octets = first < 0x80 ? 0 : first & 0x7f
-    let length = octets === 0 ? first : 0
-    for (let i = 0; i < octets; i++) length = length * 256 + rest[2 + i]!
-    out.push(rest.subarray(0, 2 + octets + length))
-    rest = rest.subarray(2 + octets + length)
-  }
-  return out
 }

@@ -13,6 +13,7 @@ import {
   signDer,
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
+import { childrenOf } from './pki.ts'
 
 /** Options for an RFC 3161 timestamp token; tests can corrupt every part. */
 export interface TokenOptions {
@@ -127,27 +128,6 @@ function signerInfoOf(options: TokenOptions, signer: Minted, info: Uint8Array, h
 
 /** Issuer and serial number as they stand in the certificate: the third and second member after the version. */
 function issuerAndSerial({ der: bytes }: Minted): Uint8Array {
-  const members = children(children(bytes)[0]!)
+  const members = childrenOf(childrenOf(bytes)[0]!)
   return der.sequence(members[3]!, members[1]!)
-}
-
-/** Elements inside the first element. */
-function children(bytes: Uint8Array): Uint8Array[] {
-  const size = (at: number): [head: number, length: number] => {
-    const first = bytes[at + 1]!
-    if (first < 0x80) return [2, first]
-    let length = 0
-    for (let i = 0; i < (first & 0x7f); i++) length = length * 256 + bytes[at + 2 + i]!
-    return [2 + (first & 0x7f), length]
-  }
-  const out: Uint8Array[] = []
-  const [start, total] = size(0)
-  let at = start
-  const end = start + total
-  while (at < end) {
-    const [head, length] = size(at)
-    out.push(bytes.subarray(at, at + head + length))
-    at += head + length
-  }
-  return out
 }

@@ -3,14 +3,12 @@ import { MAX_ATTESTED_REFERRERS, MAX_BLOB_BYTES } from '../../limits.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/examine.ts'
+import { assertSubject, EMPTY_TYPE, statedType } from '../layouts/referrer.ts'
 import { notaryLayout } from '../notary/image.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { AttestationVerification, NotaryAttestor, VerifiedPayload } from '../types.ts'
-import { dig, equalsDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { conclude } from './verdict.ts'
-
-/** What some registries put for `artifactType` when the writer gave none. */
-const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
 
 export interface ReferrerSources {
   registry: RegistrySession
@@ -85,16 +83,12 @@ async function findReferrers(
       const manifest = await registry.manifest(subject.repository, digest)
       if (manifest === undefined) throw malformed('the referrer is listed but gone')
       const { json, descriptor } = manifest
-      // Older writers have no artifact type and say it with the config.
-      const stated = dig(json, 'artifactType') ?? dig(json, 'config', 'mediaType')
+      const stated = statedType(json)
       if (stated !== artifactType) {
         others.add(quote(stated))
         return undefined
       }
-      const about = dig(json, 'subject', 'digest')
-      if (!equalsDigest(about, subject.digest)) {
-        throw malformed(`referrer is about ${quote(about)}, expected ${subject.digest}`)
-      }
+      assertSubject(json, subject.digest)
       const layers = dig(json, 'layers')
       if (!Array.isArray(layers) || layers.length !== 1) {
         throw malformed('invalid referrer descriptor, must have only one layer')

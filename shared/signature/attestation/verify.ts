@@ -8,7 +8,7 @@ import {
 import { repositoryOf } from '../../registry/session.ts'
 import type { Repository, ResolvedImage } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
-import { storeOf } from '../content.ts'
+import { storeOf, toSubject } from '../content.ts'
 import { sourceSession, subjectOf } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type {
@@ -105,11 +105,7 @@ async function examine(
   { registry, signal }: VerificationContext,
   sources: Sources,
 ): Promise<AttestationVerification> {
-  // A copy made before the first await.
-  const { repository, descriptor } = image
-  const { host, repository: name } = repository
-  const about = { repository: { host, repository: name }, digest: descriptor.digest }
-  const subject = subjectOf(about, attestor)
+  const subject = subjectOf(toSubject(image), attestor)
   if ('referrer' in attestation) {
     if (attestor.kind !== 'notary') {
       return { status: 'rejected', reason: COSIGN_NEEDS_IN_TOTO, candidates: [] }

@@ -40,6 +40,14 @@ export const HASHES: Readonly<Record<HashAlgorithm, { name: string; bytes: numbe
   sha512: { name: 'SHA-512', bytes: 64 },
 }
 
+/** Hash algorithms by their names in Sigstore bundles and log entries. */
+export const SIGSTORE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
+  SHA2_256: 'sha256',
+  SHA2_384: 'sha384',
+  SHA2_512: 'sha512',
+}
+
+/** Hashes the bytes with WebCrypto. */
 export async function digestOf(hash: HashAlgorithm, bytes: Bytes): Promise<Bytes> {
   return new Uint8Array(await crypto.subtle.digest(HASHES[hash].name, bytes))
 }

@@ -4,9 +4,8 @@ import { MAX_BLOB_BYTES, MAX_PAYLOAD_BYTES } from '../../limits.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import { type FoundSignatures, type SignedContent, type Subject, storeOf } from '../content.ts'
 import { type Envelope, openEnvelope } from '../dsse.ts'
-import { digestOf } from '../keys/key.ts'
+import { digestOf, SIGSTORE_HASHES } from '../keys/key.ts'
 import { readStatement, SIGN_PREDICATE, unwantedPredicate } from '../statement.ts'
-import type { HashAlgorithm } from '../types.ts'
 import {
   dig,
   digestHex,
@@ -18,6 +17,7 @@ import {
   readSignature,
 } from '../untrusted.ts'
 import { OCI11_SIGNATURE, payloadsIn } from './cosign.ts'
+import { assertSubject, EMPTY_TYPE } from './referrer.ts'
 
 /** Media type of a Sigstore bundle as cosign 3 writes it. */
 export const BUNDLE_V03 = 'application/vnd.dev.sigstore.bundle.v0.3+json'
@@ -28,15 +28,6 @@ const BUNDLE_TYPES: ReadonlySet<string> = new Set([
   `${BUNDLE_PREFIX}+json;version=0.2`,
   `${BUNDLE_PREFIX}+json;version=0.3`,
 ])
-/** What some registries put for `artifactType` when the writer gave none: it says nothing about the content. */
-const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
-
-/** Names of digest algorithms in a bundle's message digest. */
-const MESSAGE_DIGESTS: Readonly<Record<string, HashAlgorithm>> = {
-  SHA2_256: 'sha256',
-  SHA2_384: 'sha384',
-  SHA2_512: 'sha512',
-}
 
 /** base64 of the longest digest, SHA-512. */
 const MAX_DIGEST_CHARS = 88
@@ -142,7 +133,7 @@ async function readReferrer(
   return { ...(await readBundleContent(bytes, subject.digest, manifestBytes, wanted)), blob: layer }
 }
 
-/** The manifest's `artifactType` or, from older clients, the media type of its config. */
+/** Like `statedType`, but skips an empty or placeholder type. */
 function typeOf(manifest: JsonValue): string {
   for (const type of [dig(manifest, 'artifactType'), dig(manifest, 'config', 'mediaType')]) {
     if (typeof type === 'string' && type !== '' && type !== EMPTY_TYPE) return type
@@ -158,16 +149,6 @@ function isBundleManifest(manifest: JsonValue): boolean {
   }
   const layers = dig(manifest, 'layers')
   return Array.isArray(layers) && layers.some((layer) => isBundleType(dig(layer, 'mediaType')))
-}
-
-/**
- * Checks the manifest's own `subject`, which its digest covers; a referrers list proves nothing.
- */
-function assertSubject(manifest: JsonValue, digest: string): void {
-  const subject = dig(manifest, 'subject', 'digest')
-  if (!equalsDigest(subject, digest)) {
-    throw malformed(`referrer is about ${quote(subject)}, expected ${digest}`)
-  }
 }
 
 function readBundleLayer(manifest: JsonValue, digest: string): Descriptor {
@@ -213,8 +194,8 @@ function readDsse(
 /** The message of a message-signature bundle is the manifest itself; the bundle only repeats its digest. */
 async function readMessageSignature(value: JsonValue, manifest: Bytes): Promise<SignedContent> {
   const algorithm = dig(value, 'messageDigest', 'algorithm')
-  const known = typeof algorithm === 'string' && Object.hasOwn(MESSAGE_DIGESTS, algorithm)
-  const hash = known ? MESSAGE_DIGESTS[algorithm] : undefined
+  const known = typeof algorithm === 'string' && Object.hasOwn(SIGSTORE_HASHES, algorithm)
+  const hash = known ? SIGSTORE_HASHES[algorithm] : undefined
   if (hash === undefined) throw malformed(`message digest algorithm is ${quote(algorithm)}`)
   const claimed = dig(value, 'messageDigest', 'digest')
   const short = typeof claimed === 'string' && claimed.length <= MAX_DIGEST_CHARS

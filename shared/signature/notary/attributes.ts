@@ -1,4 +1,4 @@
-import { malformed } from '../x509/reader.ts'
+import { malformed } from '../untrusted.ts'
 import type { SigningScheme } from './types.ts'
 
 /** Media type of the signed payload. */

@@ -1,7 +1,7 @@
 import { type Bytes, concat } from '../../bytes.ts'
 import { MAX_CERTIFICATES, MAX_SIGNATURE_BYTES, MAX_TIMESTAMP_BYTES } from '../../limits.ts'
+import { malformed } from '../untrusted.ts'
 import { parseCertificate } from '../x509/certificate.ts'
-import { malformed } from '../x509/reader.ts'
 import { readAttributes, TIMESTAMP_SIGNATURE } from './attributes.ts'
 import { CborTag, type CborValue, decodeCbor, encodeHead, encodeString } from './cbor.ts'
 import type { NotaryAlgorithm, NotaryEnvelope } from './types.ts'

@@ -3,18 +3,16 @@ import { MAX_NOTARY_ATTEMPTS, MAX_NOTARY_ENVELOPE_BYTES } from '../../limits.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import type { Layout, SignatureVerdict } from '../layouts/examine.ts'
+import { assertSubject, EMPTY_TYPE, statedType } from '../layouts/referrer.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor } from '../types.ts'
-import { dig, equalsDigest, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, malformed, readDescriptor } from '../untrusted.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'
 
 /** The artifact type of a Notary Project signature manifest. */
 export const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'
-
-/** What some registries put for `artifactType` when the writer gave none. */
-const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
 
 /** One image of one request. */
 export interface NotaryImage {
@@ -129,13 +127,9 @@ async function readReferrer(
   const manifest = await registry.manifest(subject.repository, digest)
   if (manifest === undefined) throw malformed('the referrer is listed but gone')
   const { json } = manifest
-  // Older writers have no artifact type and say it with the config.
-  const stated = dig(json, 'artifactType') ?? dig(json, 'config', 'mediaType')
+  const stated = statedType(json)
   if (stated !== NOTARY_TYPE) return undefined
-  const about = dig(json, 'subject', 'digest')
-  if (!equalsDigest(about, subject.digest)) {
-    throw malformed(`referrer is about ${quote(about)}, expected ${subject.digest}`)
-  }
+  assertSubject(json, subject.digest)
   const layers = dig(json, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('signature manifest does not have exactly one layer')

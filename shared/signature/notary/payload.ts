@@ -1,7 +1,7 @@
 import type { Bytes } from '../../bytes.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import type { Descriptor } from '../../registry/types.ts'
-import { malformed } from '../x509/reader.ts'
+import { malformed } from '../untrusted.ts'
 import { parseObject } from './json.ts'
 
 /**

@@ -1,8 +1,9 @@
 import { type Bytes, equal, toHex } from '../../bytes.ts'
 import { locateElement, TAG } from '../der.ts'
+import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { distributionPointUrls, distributionUrls, readExtensions } from '../x509/extensions.ts'
-import { booleanValue, DerReader, dottedOid, malformed, timeOf } from '../x509/reader.ts'
+import { booleanValue, DerReader, dottedOid, timeOf } from '../x509/reader.ts'
 import {
   asUnknown,
   INVALIDITY_DATE,

@@ -2,11 +2,12 @@ import { type Bytes, equal } from '../../bytes.ts'
 import { MAX_CERTIFICATES } from '../../limits.ts'
 import { encodeDer, TAG } from '../der.ts'
 import { HASHES } from '../keys/key.ts'
+import { malformed } from '../untrusted.ts'
 import { hashOf, parseAlgorithm } from '../x509/algorithm.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy } from '../x509/chain.ts'
 import { readExtensions } from '../x509/extensions.ts'
-import { DerReader, dottedOid, malformed, smallInteger, timeOf } from '../x509/reader.ts'
+import { DerReader, dottedOid, smallInteger, timeOf } from '../x509/reader.ts'
 import {
   ENUMERATED,
   INVALIDITY_DATE,

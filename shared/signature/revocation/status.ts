@@ -2,10 +2,11 @@ import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { REVOCATION_SKEW_MS } from '../../limits.ts'
 import { TAG } from '../der.ts'
+import { malformed } from '../untrusted.ts'
 import { signatureAlgorithmOf } from '../x509/algorithm.ts'
 import { verifyUnder } from '../x509/chain.ts'
 import type { Extension } from '../x509/extensions.ts'
-import { DerReader, malformed, smallInteger, timeOf } from '../x509/reader.ts'
+import { DerReader, smallInteger, timeOf } from '../x509/reader.ts'
 import type { CertificateStatus } from './types.ts'
 
 /** OIDs of the extensions that CRLs and OCSP responses share. */

@@ -10,6 +10,7 @@ import {
   MAX_TIMESTAMP_BYTES,
 } from '../../limits.ts'
 import { type Envelope, openEnvelope } from '../dsse.ts'
+import { SIGSTORE_HASHES } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { dig, malformed, quote, readJson, readSignature } from '../untrusted.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
@@ -65,13 +66,6 @@ export interface InclusionProof {
 const MEDIA_TYPE =
   /^application\/vnd\.dev\.sigstore\.bundle(?:\+json;version=(0\.[123])|\.v(0\.3)\+json)$/
 
-/** Hash algorithms by their names in bundles and log entries. */
-const ALGORITHMS: Readonly<Record<string, HashAlgorithm>> = {
-  SHA2_256: 'sha256',
-  SHA2_384: 'sha384',
-  SHA2_512: 'sha512',
-}
-
 /**
  * Parses a Sigstore bundle of version 0.1 to 0.3. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`
  * unless it has strict base64, one signature, bounded lists, no duplicate entry or timestamp, and
@@ -125,11 +119,11 @@ export function readDigest(
   what: string,
 ): { algorithm: HashAlgorithm; value: Bytes } {
   const name = dig(value, 'algorithm')
-  if (typeof name !== 'string' || !Object.hasOwn(ALGORITHMS, name)) {
+  if (typeof name !== 'string' || !Object.hasOwn(SIGSTORE_HASHES, name)) {
     throw malformed(`${what} has the algorithm ${quote(name)}, expected SHA2_256, _384 or _512`)
   }
   return {
-    algorithm: ALGORITHMS[name] ?? 'sha256',
+    algorithm: SIGSTORE_HASHES[name] ?? 'sha256',
     value: base64(dig(value, 'digest'), what, 64),
   }
 }

@@ -4,8 +4,6 @@ import type { CheckStep } from '../types.ts'
 import type { BundleVerdict, SigstoreSigner, Trust } from './types.ts'
 import { verifyBundle, verifyLayer } from './verify.ts'
 
-export { createCertificateSigner, createTrust } from './trust.ts'
-
 /**
  * Verifies signed content with the evidence of its Sigstore bundle or layer; `Expectation`
  * describes the parameters. Works offline and never throws: errors are `inconclusive`.

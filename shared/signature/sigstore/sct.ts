@@ -3,8 +3,9 @@ import { type Bytes, concat, equal, toHex } from '../../bytes.ts'
 import { MAX_CERTIFICATE_TIMESTAMPS } from '../../limits.ts'
 import { encodeDer, TAG } from '../der.ts'
 import type { VerifyingKey } from '../keys/key.ts'
+import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { DerReader, dottedOid, malformed } from '../x509/reader.ts'
+import { DerReader, dottedOid } from '../x509/reader.ts'
 import { isWithin, type Validity } from './authority.ts'
 
 /** A certificate transparency log. */

@@ -1,11 +1,11 @@
 import { type Bytes, toHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
-import { isContentFault } from '../untrusted.ts'
+import { isContentFault, malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { areValidAt, buildChain } from '../x509/chain.ts'
 import { TIME_STAMPING } from '../x509/leaf.ts'
-import { DerReader, malformed, smallInteger } from '../x509/reader.ts'
+import { DerReader, smallInteger } from '../x509/reader.ts'
 import { checkSigner, openTimestamp, type TimestampToken } from '../x509/timestamp.ts'
 import { isWithin, type Validity } from './authority.ts'
 

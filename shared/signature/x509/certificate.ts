@@ -1,9 +1,10 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { MAX_CERTIFICATE_BYTES } from '../../limits.ts'
 import { TAG } from '../der.ts'
+import { malformed } from '../untrusted.ts'
 import { type Extensions, parseExtensions } from './extensions.ts'
 import { type Name, parseName } from './name.ts'
-import { DerReader, malformed, smallInteger, timeOf } from './reader.ts'
+import { DerReader, smallInteger, timeOf } from './reader.ts'
 
 /** A parsed certificate. Nothing about it is verified. */
 export interface Certificate extends Extensions {

@@ -3,11 +3,12 @@ import { MAX_CERTIFICATE_PARTS, MAX_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '..
 import { type DerElement, TAG } from '../der.ts'
 import { digestOf } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { malformed } from '../untrusted.ts'
 import { hashOf, signatureAlgorithmOf } from './algorithm.ts'
 import { type Certificate, parseCertificate } from './certificate.ts'
 import { verifyUnder } from './chain.ts'
 import { type Name, parseName } from './name.ts'
-import { DerReader, dottedOid, malformed } from './reader.ts'
+import { DerReader, dottedOid } from './reader.ts'
 
 const SIGNED_DATA = '1.2.840.113549.1.7.2'
 const CONTENT_TYPE = '1.2.840.113549.1.9.3'

@@ -1,8 +1,9 @@
 import type { Bytes } from '../../bytes.ts'
 import { MAX_CERTIFICATE_PARTS } from '../../limits.ts'
 import { TAG } from '../der.ts'
+import { malformed } from '../untrusted.ts'
 import { parseName, printName } from './name.ts'
-import { ascii, booleanValue, DerReader, dottedOid, malformed, smallInteger } from './reader.ts'
+import { ascii, booleanValue, DerReader, dottedOid, smallInteger } from './reader.ts'
 
 /** Key usage bits by their position (RFC 5280 section 4.2.1.3). */
 const KEY_USAGES = [

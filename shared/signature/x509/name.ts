@@ -1,7 +1,8 @@
 import { type Bytes, fromUtf8, toHex } from '../../bytes.ts'
 import { MAX_CERTIFICATE_PARTS } from '../../limits.ts'
 import { type DerElement, TAG } from '../der.ts'
-import { ascii, DerReader, dottedOid, malformed } from './reader.ts'
+import { malformed } from '../untrusted.ts'
+import { ascii, DerReader, dottedOid } from './reader.ts'
 
 /** One attribute of a name: `2.5.4.10` and `Example`. */
 export interface NameAttribute {

@@ -1,6 +1,6 @@
 import type { Bytes } from '../../bytes.ts'
-import { AdmissionError } from '../../errors.ts'
 import { type DerElement, readDer, TAG } from '../der.ts'
+import { malformed } from '../untrusted.ts'
 
 /** Reads the elements of one DER value in order. Everything unexpected throws `SIGNATURE_MALFORMED` with the name of the value. */
 export class DerReader {
@@ -128,9 +128,4 @@ export function ascii(bytes: Bytes): string {
   let text = ''
   for (const byte of bytes) text += String.fromCharCode(byte)
   return text
-}
-
-/** What every reader of signature material throws. */
-export function malformed(message: string, cause?: unknown): AdmissionError {
-  return new AdmissionError('SIGNATURE_MALFORMED', message, { cause })
 }

@@ -2,21 +2,14 @@ import { type Bytes, equal } from '../../bytes.ts'
 import { TAG } from '../der.ts'
 import { digestOf } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { malformed } from '../untrusted.ts'
 import { hashOf } from './algorithm.ts'
 import type { Certificate } from './certificate.ts'
 import { areValidAt, buildChain } from './chain.ts'
 import { checkSignedData, parseSignedData, type SignedData, type SignedDataCheck } from './cms.ts'
 import { TIME_STAMPING, whyNotTimestamper } from './leaf.ts'
 import { type Name, parseName, sameName } from './name.ts'
-import {
-  ascii,
-  booleanValue,
-  calendarTime,
-  DerReader,
-  dottedOid,
-  malformed,
-  smallInteger,
-} from './reader.ts'
+import { ascii, booleanValue, calendarTime, DerReader, dottedOid, smallInteger } from './reader.ts'
 
 const TST_INFO = '1.2.840.113549.1.9.16.1.4'
 
