@@ -3,7 +3,7 @@ import type { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
 import type { Envelope } from '../dsse.ts'
 import type { VerifyingKey } from '../keys/key.ts'
-import type { HashAlgorithm } from '../types.ts'
+import type { CheckStep, HashAlgorithm } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import type { Issuer, Validity } from './authority.ts'
 import type { IdentityMatcher } from './identity.ts'
@@ -101,4 +101,14 @@ export interface Trust {
   certificateLogs: readonly CertificateLog[]
   timestampAuthorities: readonly TimestampAuthority[]
   thresholds: Thresholds
+}
+
+/** What a signature is verified against. None of it comes from the evidence. */
+export interface Expectation {
+  trust: Trust
+  signer: SigstoreSigner
+  /** Epoch milliseconds. Used as the signing time only when none is required or available. */
+  now: number
+  /** Called with each check in order. Only the last one can have failed. */
+  note?: ((step: CheckStep) => void) | undefined
 }

@@ -1,0 +1,143 @@
+import { type Bytes, equal } from '../../bytes.ts'
+import { AdmissionError } from '../../errors.ts'
+import type { LayerEvidence, SignedContent } from '../content.ts'
+import { digestOf } from '../keys/key.ts'
+import type { HashAlgorithm } from '../types.ts'
+import { type Evidence, parseSigstoreBundle, type SigstoreBundle } from './bundle.ts'
+import { readLayerEvidence } from './layer.ts'
+import type { ExpectedEntry } from './log-body.ts'
+import { Refusal } from './refusal.ts'
+import type { SignerKey } from './signer.ts'
+import { subjectFault } from './statement.ts'
+import type { Artifact, Expectation, OpenedBundle, Trust } from './types.ts'
+
+/** A parsed signature with its evidence, whether from a Sigstore bundle or a cosign layer. */
+export interface SignedEntity {
+  evidence: Evidence
+  /** The in-toto statement, for DSSE. */
+  statement: Bytes | undefined
+  /** The bytes that an RFC 3161 timestamp must cover. */
+  timestamped: Bytes
+  /** Returns the values that every log entry must match. Throws `Refusal`. */
+  verifySignatureAndSubject(signerKey: SignerKey): Promise<ExpectedEntry>
+}
+
+/** Parses a Sigstore bundle. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`. */
+export function bundleEntity(
+  source: Uint8Array | OpenedBundle,
+  { artifact, trust }: Expectation & { artifact: Artifact },
+): SignedEntity {
+  const bundle = parseSigstoreBundle(source, { entries: readsEntries(trust) })
+  const { content } = bundle
+  return {
+    evidence: bundle,
+    statement: 'envelope' in content ? content.envelope.payload : undefined,
+    timestamped: 'envelope' in content ? content.envelope.signature : content.message.signature,
+    verifySignatureAndSubject: (signerKey) => verifyContent(bundle, signerKey, artifact),
+  }
+}
+
+/** Parses a layer's annotations. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`. */
+export function layerEntity(
+  { message, signature, statement }: SignedContent,
+  layer: LayerEvidence,
+  { signer, trust }: Expectation,
+): SignedEntity {
+  return {
+    evidence: readLayerEvidence(layer, {
+      certificate: !('key' in signer),
+      entries: readsEntries(trust),
+    }),
+    statement,
+    timestamped: layer.stamped,
+    // The subject was matched with the image when the layer was read.
+    async verifySignatureAndSubject(signerKey) {
+      await verifySignature(signerKey, message, signature)
+      return {
+        signature,
+        verifiers: signerKey.verifiers,
+        messageDigest: hasher(message),
+        ...(statement && { payloadDigest: hasher(statement) }),
+      }
+    },
+  }
+}
+
+/** Without trusted logs, entries are not even parsed. */
+const readsEntries = ({ logs, thresholds }: Trust) => logs.length > 0 || thresholds.logs > 0
+
+/** Verifies a Sigstore bundle's signature, and that its subject or digest is the artifact's. */
+async function verifyContent(
+  { content }: SigstoreBundle,
+  signerKey: SignerKey,
+  artifact: Artifact,
+): Promise<ExpectedEntry> {
+  const { verifiers } = signerKey
+  const digestOf = digesterOf(artifact)
+  if ('envelope' in content) {
+    const { payload, message, signature } = content.envelope
+    await verifySignature(signerKey, message, signature)
+    const fault = await subjectFault(payload, digestOf)
+    if (fault !== undefined) throw new Refusal(fault)
+    return { signature, verifiers, messageDigest: hasher(message), payloadDigest: hasher(payload) }
+  }
+  const { signature, digest } = content.message
+  const actual = await digestOf(digest.algorithm)
+  if (actual === undefined) {
+    throw new AdmissionError(
+      'INTERNAL',
+      `the artifact has no ${digest.algorithm} digest to compare`,
+    )
+  }
+  if (!equal(actual, digest.value)) throw new Refusal('bundle is about another artifact')
+  if ('bytes' in artifact) {
+    await verifySignature(signerKey, artifact.bytes, signature, digest.algorithm)
+  } else {
+    verifyDigestSignature(signerKey, artifact, digest.algorithm, signature)
+  }
+  return { signature, verifiers, messageDigest: digestOf }
+}
+
+async function verifySignature(
+  { key, hashAlgorithm }: SignerKey,
+  message: Bytes,
+  signature: Bytes,
+  algorithm?: HashAlgorithm,
+): Promise<void> {
+  const isUnconstrained = hashAlgorithm === undefined || algorithm === undefined
+  const isWanted = isUnconstrained || hashAlgorithm === algorithm
+  if (!isWanted || !(await key.verify(message, signature, hashAlgorithm ?? algorithm))) {
+    throw new Refusal('signature does not verify under the key of the signer')
+  }
+}
+
+function verifyDigestSignature(
+  { spki }: SignerKey,
+  artifact: Exclude<Artifact, { bytes: Bytes }>,
+  algorithm: HashAlgorithm,
+  signature: Bytes,
+): void {
+  if (artifact.verifyDigest === undefined) {
+    throw new AdmissionError('INTERNAL', 'a signature over a message needs the message itself')
+  }
+  if (!artifact.verifyDigest(spki, algorithm, artifact.digest.value, signature)) {
+    throw new Refusal('signature does not verify under the key of the signer')
+  }
+}
+
+/** Digests of the artifact. Without its bytes, only the given one is available. */
+function digesterOf(artifact: Artifact): ExpectedEntry['messageDigest'] {
+  if ('bytes' in artifact) return hasher(artifact.bytes)
+  const { algorithm: known, value } = artifact.digest
+  return async (algorithm) => (algorithm === known ? value : undefined)
+}
+
+/** Digests of the bytes, memoised by algorithm. */
+function hasher(bytes: Bytes): (algorithm: HashAlgorithm) => Promise<Bytes> {
+  const made = new Map<HashAlgorithm, Bytes>()
+  return async (algorithm) => {
+    const digest = made.get(algorithm) ?? (await digestOf(algorithm, bytes))
+    made.set(algorithm, digest)
+    return digest
+  }
+}
