@@ -1,0 +1,98 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { ROOT } from '#test/architecture/imports.ts'
+import { COMMAND_LINE_ONLY, LAYERS } from '#test/architecture/layers.ts'
+import { deadReferences, raggedLines } from './references.ts'
+
+const FOLDERS = ['.ci', 'docs', 'functions', 'infra', 'shared', 'test']
+const AT_ROOT = [
+  'README.md',
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'SECURITY.md',
+  'LICENSE',
+  'serverless.yml',
+  'package.json',
+]
+const GENERATED = /^(node_modules|cdk\.out|dist|package-lock\.json|\..+)$/
+
+function filesIn(folder: string): string[] {
+  return readdirSync(path.join(ROOT, folder), { withFileTypes: true })
+    .filter(({ name }) => !GENERATED.test(name))
+    .flatMap((entry) => {
+      const file = `${folder}/${entry.name}`
+      return entry.isDirectory() ? filesIn(file) : [file]
+    })
+}
+
+const project = new Map(
+  [...AT_ROOT, ...FOLDERS.flatMap(filesIn)].map((file) => [
+    file,
+    readFileSync(path.join(ROOT, file), 'utf8'),
+  ]),
+)
+const pages = [...project.keys()].filter((file) => file.endsWith('.md'))
+
+describe('references', () => {
+  test('every link, page, section and source file that the project names is in it', () => {
+    const dead = [...project.keys()].flatMap((file) =>
+      deadReferences(file, project).map((to) => `${file} → ${to}`),
+    )
+    expect(dead).toEqual([])
+  })
+
+  test('the README links to every page', () => {
+    const readme = project.get('README.md')!
+    expect(pages.filter((page) => page !== 'README.md' && !readme.includes(`](${page}`))).toEqual(
+      [],
+    )
+  })
+
+  test.each([
+    ['a link to a section', 'docs/a.md', '[x](b.md#the-seal)', []],
+    ['a link to a missing page', 'docs/a.md', '[x](c.md)', ['c.md']],
+    ['a link to a missing section', 'docs/a.md', '[x](b.md#keys)', ['b.md#keys']],
+    ['a link from the wrong folder', 'README.md', '[x](b.md)', ['b.md']],
+    ['a public address', 'shared/a.ts', '// https://example.com/spec.md', []],
+    ['a comment that cites a note', 'shared/a.ts', '/** See notes/x.md 4.2. */', ['notes/x.md']],
+    ['a section of nothing', 'shared/a.ts', '// As there (specs 3.9)', ['specs 3.9']],
+    ['a message that names a missing page', 'shared/a.ts', "say('see docs/c.md')", ['docs/c.md']],
+    ['a source file that has moved', 'shared/a.ts', '// Made by `load.ts`.', ['load.ts']],
+    ['a folder that has moved', 'docs/a.md', 'In `shared/old/`.', ['shared/old/']],
+  ])('%s is judged rightly', (_, file, text, dead) => {
+    const small = new Map([
+      [file, text],
+      ['docs/b.md', '## The `seal`'],
+    ])
+    expect(deadReferences(file, small)).toEqual(dead)
+  })
+})
+
+describe('the form of pages', () => {
+  test.each(pages)('%s has one line per paragraph, and short table cells', (page) => {
+    expect(raggedLines(project.get(page)!)).toEqual([])
+  })
+
+  test.each([
+    ['a wrapped paragraph', 1, 'One sentence that\ngoes on.'],
+    ['a wrapped list item', 1, '- One item that\n  goes on.'],
+    ['a paragraph in a cell', 1, `| a | ${'word '.repeat(50)}|`],
+    ['code and a list', 0, '```sh\na\nb\n```\n\n- a\n- b'],
+  ])('%s has %i ragged lines', (_, count, page) => {
+    expect(raggedLines(page)).toHaveLength(count)
+  })
+})
+
+describe('the page about the architecture', () => {
+  const page = project.get('docs/architecture.md')!
+
+  test.each(Object.entries(LAYERS))('has the direction that is enforced in %s', (folder, order) => {
+    expect(page.replace(/ +/g, ' ')).toContain(`\n${folder} ${order}\n`)
+  })
+
+  test('marks the folders that no function reaches', () => {
+    const marked = [...page.matchAll(/^ +([\w-]+)\/ +○/gm)].map(([, name]) => name)
+    expect(marked.sort()).toEqual(COMMAND_LINE_ONLY.map((folder) => path.basename(folder)).sort())
+  })
+})

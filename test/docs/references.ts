@@ -1,0 +1,67 @@
+import path from 'node:path'
+
+/** The texts of a project by their paths from its root. */
+export type Project = ReadonlyMap<string, string>
+
+const FENCED = /^ *```[\s\S]*?^ *```$/gm
+const ADDRESS = /https?:\/\/\S+/g
+const LINK = /\]\((?![a-z]+:)([^)\s]+)\)/g
+const PAGE = /(?<![\w$}*./-])[\w./-]+\.md\b(?:#[\w-]+)?/g
+const SOURCE =
+  /(?<![\w$}*./#-])(?:[\w-][\w./-]*\.ts\b|(?:shared|functions|test|infra)\/(?:[\w-]+\/)+(?![\w*<]))/g
+const COMMENT = /^\s*(?:\/\*\*|\*|\/\/|#) .*$/gm
+/** A section of something that is not named, and an issue by its number alone. */
+const UNNAMED = /\bspecs?[ /]\d[\d.]*|\bissue #?\d{1,2}\b/g
+
+/** What a file refers to that is not in the project: links, pages, their sections, source paths. */
+export function deadReferences(file: string, project: Project): string[] {
+  const text = project.get(file) ?? ''
+  const isPage = file.endsWith('.md')
+  const prose = isPage ? text.replace(FENCED, '') : (text.match(COMMENT) ?? []).join('\n')
+  const links = isPage ? [...prose.replace(/`[^`]*`/g, '').matchAll(LINK)].map(([, to]) => to!) : []
+  const mentions = (isPage ? prose.replace(LINK, '') : prose).replace(ADDRESS, '')
+  // The product's messages point at pages too. In tests, strings name files that they make up.
+  const pages = isPage || file.startsWith('test/') ? mentions : text.replace(ADDRESS, '')
+  const beside = (to: string) =>
+    to.startsWith('#') ? file + to : path.posix.join(path.posix.dirname(file), to)
+  return [
+    ...links.filter((to) => !exists(beside(to), project)),
+    ...(pages.match(PAGE) ?? []).filter(
+      (to) => ![to, beside(to), `docs/${to}`].some((each) => exists(each, project)),
+    ),
+    ...(mentions.match(SOURCE) ?? []).filter(
+      (to) => ![...project.keys()].some((each) => `/${each}`.includes(`/${to}`)),
+    ),
+    ...(mentions.match(UNNAMED) ?? []),
+  ]
+}
+
+function exists(target: string, project: Project): boolean {
+  const [file = '', anchor] = target.split('#')
+  const text = project.get(file)
+  if (text !== undefined) return anchor === undefined || anchorsOf(text).includes(anchor)
+  return [...project.keys()].some((each) => each.startsWith(path.posix.join(file, '/')))
+}
+
+function anchorsOf(page: string): string[] {
+  return [...page.replace(FENCED, '').matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
+    heading!
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
+const MAX_CELL_CHARS = 200
+const BLOCK = /^\s*(?:$|#|\||<|[-*] |\d+\. )/
+
+/** Lines of a page that continue the line before them, and table cells as long as a paragraph. */
+export function raggedLines(page: string): string[] {
+  const lines = page.replace(FENCED, '').split('\n')
+  const shown = (cell: string) => cell.replace(/\]\([^)]*\)/g, '').trim()
+  return lines.filter((line, index) =>
+    line.startsWith('|')
+      ? line.split(/(?<!\\)\|/).some((cell) => shown(cell).length > MAX_CELL_CHARS)
+      : !BLOCK.test(line) && (lines[index - 1] ?? '') !== '',
+  )
+}
