@@ -121,19 +121,19 @@ export function guideText(project: Project): string {
 2. Try it on this machine: \`countersign dev --config countersign.yaml\`
 3. ${project.publicKey === undefined ? kmsSteps(project) : localSteps()}
 4. Build the functions: \`countersign build --config countersign.yaml --out dist\`. Deploy them, and set \`endpoint\` to where they are.
-5. Put the token of the cluster, which was printed once, into \`${project.cluster}.token\`, which git ignores, or give \`--token-file -\` and type it. See what
-   a cluster will meet: \`countersign doctor --config countersign.yaml --cluster ${project.cluster} --token-file ${project.cluster}.token\`
+5. Put the token of the cluster, which was printed once, into \`${project.cluster}.token\`, which git ignores, or give \`--token-file -\` and type it. See what a cluster will meet: \`countersign doctor --config countersign.yaml --cluster ${project.cluster} --token-file ${project.cluster}.token\`
 6. Register the webhooks: \`countersign webhooks --config countersign.yaml --cluster ${project.cluster} --token-file ${project.cluster}.token | kubectl apply -f -\`
 7. When \`countersign report\` shows nothing that should be let in, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`, build and deploy.
 
-The token of a cluster is in its webhook URLs: keep it in a secret store. Was it lost? \`countersign tokens rotate --config countersign.yaml --cluster ${project.cluster}\`
-makes another one.
+The token of a cluster is in its webhook URLs: keep it in a secret store. Was it lost? \`countersign tokens rotate --config countersign.yaml --cluster ${project.cluster}\` makes another one.
 `
 }
 
+const FOR_COSIGN_2 = '(with cosign 2, leave out `--use-signing-config=false`)'
+
 function localSteps(): string {
-  return `Sign an image with the local key, which is for trying things out: \`cosign import-key-pair --key ${PRIVATE_KEY_FILE}\`, then
-   \`cosign sign --tlog-upload=false --key import-cosign.key IMAGE@DIGEST\`. See that it counts: \`countersign verify --key ${PUBLIC_KEY_FILE} IMAGE\`.
+  return `Sign an image with the local key, which is for trying things out: \`cosign import-key-pair --key ${PRIVATE_KEY_FILE}\`, then \`cosign sign --tlog-upload=false --use-signing-config=false --key import-cosign.key IMAGE@DIGEST\` ${FOR_COSIGN_2}. See that it counts: \`countersign verify --key ${PUBLIC_KEY_FILE} IMAGE\`.
+
    The functions need \`COUNTERSIGN_SEAL\`, 32 random bytes in base64: \`openssl rand -base64 32\`. For production, move the key to KMS.`
 }
 
@@ -147,5 +147,5 @@ function kmsSteps({ region }: Project): string {
    aws kms create-alias --region ${region} --alias-name alias/countersign-seal --target-key-id KEY_ID
    \`\`\`
 
-   The functions need \`kms:GetPublicKey\` of the first and \`kms:GenerateMac\` of the second. Sign with \`cosign sign --tlog-upload=false --key ${SIGNING_KEY} IMAGE@DIGEST\`.`
+   The functions need \`kms:GetPublicKey\` of the first and \`kms:GenerateMac\` of the second. Sign with \`cosign sign --tlog-upload=false --use-signing-config=false --key ${SIGNING_KEY} IMAGE@DIGEST\` ${FOR_COSIGN_2}.`
 }
