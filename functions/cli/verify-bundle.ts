@@ -32,8 +32,11 @@ export function verifyBundleCommand(cli: Cli): Command {
     .description('Verify a Sigstore bundle over a file or digest against a trusted root, offline.')
     .argument('<file|digest>', 'the signed file, or its digest as sha256:<hex>')
     .requiredOption('--bundle <file>', 'the Sigstore bundle, version 0.1 to 0.3')
-    .option('--certificate-identity <name>', "the whole of one of the certificate's names")
-    .option('--certificate-oidc-issuer <url>', 'the whole issuer of the identity token')
+    .option(
+      '--certificate-identity <name>',
+      'a subject alternative name of the certificate, matched exactly',
+    )
+    .option('--certificate-oidc-issuer <url>', 'the OIDC issuer, matched exactly')
     .option('--key <file>', 'a PEM public key instead of an identity')
     .option(
       '--trusted-root <file>',
@@ -136,12 +139,11 @@ async function readBytes(file: string, maxBytes: number): Promise<Bytes> {
 }
 
 const HELP = `
-Nothing is downloaded: without --trusted-root or $COUNTERSIGN_TRUSTED_ROOT it is the public-good
-instance as it was when this program was made; \`countersign trust\` writes the current one. How many
-log entries, times and certificate logs a signature needs is the trusted root's to say, one of each
-kind it names.
+Nothing is downloaded: without --trusted-root or $COUNTERSIGN_TRUSTED_ROOT, the bundled copy of the
+public-good root is used; \`countersign trust\` writes the current one. A signature needs one log
+entry, one timestamp and one SCT, as far as the trusted root lists services of that kind.
 
-Exit codes: 0 verified, 1 not verified or could not be told, 2 bad input. Reasons go to stderr.
+Exit codes: 0 verified, 1 not verified or inconclusive, 2 bad input. Reasons go to stderr.
 
 Examples:
   $ countersign verify-bundle --bundle app.sigstore.json --trusted-root trusted_root.json \\

@@ -34,8 +34,11 @@ export function buildCommand(cli: Cli): Command {
     .description('Check config and policies and build the Lambda and Worker bundles around them.')
     .option('--config <file>', 'the config', DEFAULT_CONFIG)
     .option('--out <folder>', 'where the bundles go', 'dist')
-    .option('--cluster <name...>', 'only these, with their policies (default: all)')
-    .option('--pin-keys', 'fetch public keys from AWS KMS now, and put them in')
+    .option(
+      '--cluster <name...>',
+      'build for these clusters and their policies only (default: all)',
+    )
+    .option('--pin-keys', 'fetch public keys from AWS KMS now and embed them')
     .option('--budgets', 'measure load times, too, and fail past a budget')
     .addOption(formatOption())
     .addHelpText('after', HELP)

@@ -33,15 +33,18 @@ interface BundleOptions {
 export function bundleCommand(cli: Cli): Command {
   return new Command('bundle')
     .description(
-      'Sign policies as one file that running functions take over, or check such a file.',
+      'Sign the policies as a bundle that running functions load, or check such a bundle.',
     )
-    .option('--config <file>', 'the config; its policyBundle says who signs', DEFAULT_CONFIG)
+    .option('--config <file>', 'the config; policyBundle.key names the signing key', DEFAULT_CONFIG)
     .option('--out <file>', 'where the bundle goes', 'dist/policies.json')
     .option('--key <file>', 'PEM private key, where policyBundle.key is a file')
-    .option('--sequence <number>', 'grows from bundle to bundle (default: the seconds since 1970)')
-    .option('--expires-in <time>', 'how long it counts, such as 36h or 30d (default: no end)')
-    .option('--pin-keys', 'fetch public keys from AWS KMS now, and put them in')
-    .option('--check <file>', 'make nothing: verify this file, and say what is in it')
+    .option(
+      '--sequence <number>',
+      'must increase with every bundle (default: the seconds since 1970)',
+    )
+    .option('--expires-in <time>', 'validity, such as 36h or 30d (default: no expiry)')
+    .option('--pin-keys', 'fetch public keys from AWS KMS now and embed them')
+    .option('--check <file>', 'verify this bundle and show its contents; writes nothing')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
@@ -144,11 +147,12 @@ function report(io: Io, format: Format, verdict: PolicyBundleVerdict): void {
 }
 
 const HELP = `
-Policies are checked and compiled as for \`build\`; what no function of this config would take is not
-written. Put the file where policyBundle says. Functions look there every refreshSeconds, take what
-is signed by policyBundle.key, is for their endpoint and clusters and has a higher sequence than
-what they have, and keep the last good one otherwise. What clusters send is not changed by it: after
-new rules or selectors apply what \`webhooks\` prints as well.
+Policies are checked and compiled as for \`build\`, and a bundle that the functions would refuse is
+not written. Upload the file to the location in policyBundle. Functions poll it every
+refreshSeconds. They load a bundle that is signed by policyBundle.key, names their endpoint and
+clusters, and has a higher sequence than their current one; otherwise they keep the last good one. A
+bundle does not change what clusters send: after new rules or selectors, apply the output of
+\`webhooks\` as well.
 
 Exit codes: 0 written or accepted, 1 refused, 2 bad input.
 

@@ -40,7 +40,7 @@ export function celCommand(cli: Cli): Command {
     .option('--namespace-object <file>', 'of `namespaceObject`')
     .option('--var <name=expression>', 'a variable of the policy; may be repeated', collect, [])
     .addOption(
-      new Option('--profile <name>', 'whose environment').choices(PROFILES).default('kubernetes'),
+      new Option('--profile <name>', 'the CEL environment').choices(PROFILES).default('kubernetes'),
     )
     .option('--kubernetes <version>', 'the version to imitate, 1.30 to 1.38')
     .addOption(formatOption())
@@ -157,8 +157,8 @@ function invalid(message: string): AdmissionError {
 }
 
 const HELP = `
-Profiles: kubernetes is the API server's own environment; kyverno that of an image policy, without
-what asks a cluster, a registry, the network or chance; spec is cel-go with all of its extensions.
+Profiles: kubernetes is the API server's environment; kyverno is that of an image policy, without
+cluster, registry, network and random functions; spec is cel-go with all of its extensions.
 
 Without --kubernetes an expression has the libraries of 1.37, and runs and costs as in policies.
 docs/kubernetes-versions.md says where each version differs from that.
@@ -179,7 +179,7 @@ Exit codes: 0 a value (NDJSON: every line was read), 1 an error of the expressio
 Examples:
   $ countersign cel '1 + 1 == 2'
   $ countersign cel 'object.spec.replicas <= 5' --object deployment.yaml
-  $ countersign cel 'variables.images.all(i, i.contains("@"))' --object pod.yaml
+  $ countersign cel 'variables.images.all(i, i.contains("@"))' --object pod.yaml \\
       --var 'images=object.spec.containers.map(c, c.image)'
   $ kubectl get pod web -o yaml | countersign cel 'object.?spec.?hostNetwork' --object - -o json
   $ countersign cel --kubernetes 1.31 < expressions.ndjson

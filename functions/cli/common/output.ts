@@ -43,7 +43,7 @@ function oneLine(text: string): string {
 
 /** The `--output` option of commands that print data. */
 export function formatOption(): Option {
-  return new Option('-o, --output <format>', 'how to print').choices(FORMATS).default('text')
+  return new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text')
 }
 
 /** A number with its noun in singular or regular plural: `1 file`, `2 files`. */

@@ -16,8 +16,8 @@ interface DemoOptions {
 /** `countersign demo`: runs end-to-end scenarios against in-process emulators. */
 export function demoCommand(cli: Cli): Command {
   return new Command('demo')
-    .description('Play the whole story on embedded parts: registry, KMS, functions, API server.')
-    .option('-s, --scenario <name...>', 'play only these')
+    .description('Run admission scenarios against an embedded registry, KMS and API server.')
+    .option('-s, --scenario <name...>', 'run only these scenarios')
     .option('-v, --verbose', 'show whole requests and answers')
     .addOption(formatOption())
     .addHelpText('after', help())

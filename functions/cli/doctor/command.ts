@@ -37,20 +37,22 @@ interface DoctorOptions {
 /** `countersign doctor`: probes the deployed endpoint as a cluster's API server would call it. */
 export function doctorCommand(cli: Cli): Command {
   return new Command('doctor')
-    .description('Look at the endpoint as the API server of a cluster will, and say what is wrong.')
+    .description(
+      'Call the endpoint as the API server of a cluster would, and report what is wrong.',
+    )
     .requiredOption('--cluster <name>', 'the cluster, as the config names it')
     .option('--config <file>', 'the config', DEFAULT_CONFIG)
     .option(
       '--token-file <file>',
       `the token of the cluster, - for standard input (default: $${TOKEN_VARIABLE})`,
     )
-    .option('--endpoint <url>', 'ask here in place of the endpoint of the config')
+    .option('--endpoint <url>', 'call this URL instead of the endpoint in the config')
     .option('--ca-bundle <file>', 'PEM certificates to trust (default: those of the config)')
-    .option('--bearer-file <file>', 'the bearer token, for clusters that want one')
-    .option('--client-cert <file>', 'PEM client certificate, for clusters that want one')
+    .option('--bearer-file <file>', 'the bearer token, for clusters that require one')
+    .option('--client-cert <file>', 'PEM client certificate, for clusters that require one')
     .option('--client-key <file>', 'its PEM key')
     .option('--applied <file>', 'the webhook configurations of the cluster, as kubectl prints them')
-    .option('--image <image>', 'the image of the Pod that is asked about', DOCTOR_IMAGE)
+    .option('--image <image>', 'the image of the test Pod', DOCTOR_IMAGE)
     .option('--calls <number>', 'how many calls to time', '5')
     .addOption(formatOption())
     .addHelpText('after', HELP)
@@ -153,18 +155,18 @@ function refusal(message: string): AdmissionError {
 }
 
 const HELP = `
-Looks at the URL rules of API servers, DNS, the TLS chain and its end, HTTP, health, who is let in,
-both phases with a dry run of a Pod, the deployed policies beside these files, latency beside the
-timeouts, the clock, the size of bodies, and an ImageReview where the cluster has imageReview; at
-each host of endpoint. Nothing of a cluster is needed, and nothing is changed. The token is shown to
-a host with a trusted certificate only. What nobody sees from here is whether the control plane may
-call out: what that means for managed ones is told.
+For each host of endpoint it checks the API server's URL rules, DNS, the TLS chain and its expiry,
+HTTP, health, authentication, both phases with a dry run of a Pod, the deployed policies against
+these files, latency against the timeouts, the clock, the body size limit, and an ImageReview if the
+cluster has imageReview. It needs no access to a cluster and changes nothing. The token is sent only
+to a host with a trusted certificate. It cannot test whether the control plane may call out, and
+prints what to check for managed ones.
 
 A webhook that names a policy which the functions lack denies everything. Where other policies are
 deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"
 says whether these files can be deployed. docs/changing-policies.md has the order.
 
-Exit codes: 0 nothing will hurt (there may be warnings), 1 something will, 2 bad input.
+Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad input.
 
 Examples:
   $ countersign doctor --cluster prod-eu --token-file prod-eu.token

@@ -46,7 +46,7 @@ const SECRET_MODE = 0o600
 export function initCommand(cli: Cli): Command {
   return new Command('init')
     .description('Write a config, a first policy and the next steps for a new project.')
-    .argument('[folder]', 'where; it is made when it is not there', '.')
+    .argument('[folder]', 'the project folder; created if missing', '.')
     .option('--cluster <name>', 'the first cluster', 'my-cluster')
     .option('--endpoint <url>', 'where clusters will reach the functions', EXAMPLE_ENDPOINT)
     .option('--region <region>', 'region of the keys in AWS KMS', 'eu-central-1')
@@ -180,7 +180,7 @@ function text(
 }
 
 const HELP = `
-Nothing is ever written over: where one of the files is there already, all of them are left alone.
+Nothing is overwritten: if one of the files exists, none is written.
 
 Examples:
   $ countersign init

@@ -21,9 +21,11 @@ export function lintCommand(cli: Cli): Command {
       'Check policies, exceptions and config: every fault with its line, and every note.',
     )
     .argument('[path...]', "files and folders (default: the config's policies)")
-    .option('--config <file>', 'the config (default: infra/countersign.yaml, where it is)')
+    .option('--config <file>', 'the config (default: infra/countersign.yaml, if it exists)')
     .option('--strict', 'warnings are faults')
-    .addOption(new Option('-o, --output <format>', 'how to print').choices(FORMATS).default('text'))
+    .addOption(
+      new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
+    )
     .addHelpText('after', HELP)
     .action(
       cli.action('lint', (paths: string[], options: LintOptions) => lint(cli.io, paths, options)),
@@ -87,8 +89,8 @@ function lines(io: Io, diagnostics: readonly Diagnostic[], result: LintResult): 
 
 const HELP = `
 Policies and exceptions are read as \`countersign build\` reads them, with the config's keys, logins
-and trusted roots; without paths, what config and policies say of each other is checked as well.
-A warning is about what is right and may not be meant: gaps in what a policy covers, and fields that
+and trusted roots. Without paths, references between the config and the policies are checked too.
+Warnings are about valid but suspicious things: gaps in what a policy covers, and fields that
 Kyverno accepts but does not enforce, with what they do here.
 
 -o yaml prints every policy that can be read with its status.autogen, the policies for Pod

@@ -43,18 +43,18 @@ interface ReportOptions {
 /** `countersign report`: aggregates the events that the functions logged into reports. */
 export function reportCommand(cli: Cli): Command {
   return new Command('report')
-    .description('Fold logged decisions into PolicyReports, OpenReports, SARIF, JUnit or CSV.')
+    .description('Turn logged decisions into PolicyReports, OpenReports, SARIF, JUnit or CSV.')
     .argument('[files...]', 'logs or events, NDJSON, also .gz; - is standard input', ['-'])
     .addOption(
-      new Option('-f, --format <format>', 'what to write')
+      new Option('-f, --format <format>', 'report format')
         .choices(Object.keys(WRITERS))
         .default('text'),
     )
-    .option('--since <time>', 'nothing before: 24h, or 2026-11-30T00:00:00Z')
+    .option('--since <time>', 'ignore older decisions: 24h, or 2026-11-30T00:00:00Z')
     .option('--cluster <name...>', 'these clusters only')
     .option('--policy <name...>', 'these policies only, by name or namespace/name')
     .option('--admitted', 'leave out requests that were denied')
-    .option('--output-file <file>', 'write there')
+    .option('--output-file <file>', 'write to this file instead of standard output')
     .addOption(
       new Option('--fail-on <status>', 'exit 1 on these; fail means errors too').choices([
         'fail',
@@ -186,10 +186,11 @@ The last decision of each policy about each resource counts. Dry runs, the mutat
 deletions are in no report. Reports have names that follow from cluster and resource, so that
 applying them again replaces them.
 
-Exit codes: 0 fine, 1 --fail-on found something, 2 bad input, also nothing to find something in.
+Exit codes: 0 fine, 1 --fail-on found something, 2 bad input, or --fail-on with missing or
+unreadable events.
 
 Examples:
-  $ aws logs tail /aws/lambda/countersign-validate --since 1d | countersign report
+  $ aws logs tail /aws/lambda/countersign-prod-validate --since 1d | countersign report
   $ countersign report validate.log --cluster prod-eu --format policyreport | kubectl apply --server-side -f -
   $ countersign report events/*.ndjson.gz --format sarif --output-file countersign.sarif
   $ countersign report validate.log --since 24h --format junit --fail-on fail

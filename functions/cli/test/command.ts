@@ -34,18 +34,23 @@ export function testCommand(cli: Cli): Command {
   return new Command('test')
     .description('Run Kyverno policy tests (kyverno-test.yaml) of image policies.')
     .argument('[path...]', 'folders with tests, or test files (default: .)')
-    .option('--config <file>', 'the config (default: infra/countersign.yaml, where it is)')
+    .option('--config <file>', 'the config (default: infra/countersign.yaml, if it exists)')
     .option('--file-name <name>', 'what test files are called', TEST_FILE)
     .option(
       '--registry <folder>',
       'OCI layouts in place of registries: <folder>/<host>/<repository>',
     )
-    .option('--record <folder>', 'keep what registries answer as such layouts')
-    .option('--offline', 'ask nothing outside: what is in no layout cannot be told')
+    .option('--record <folder>', 'record registry responses as such layouts')
+    .option('--offline', 'make no network calls; an image without a layout is inconclusive')
     .option('--pin', 'pin images first, as the mutating webhook does in a cluster')
-    .option('--strict', 'a policy that is not about a resource neither passes nor skips it')
-    .option('--plain-http <host...>', 'registries that are spoken to without TLS')
-    .addOption(new Option('-o, --output <format>', 'how to print').choices(FORMATS).default('text'))
+    .option(
+      '--strict',
+      'an expected pass or skip is wrong if the policy does not match the resource',
+    )
+    .option('--plain-http <host...>', 'registries to reach without TLS')
+    .addOption(
+      new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
+    )
     .addHelpText('after', HELP)
     .action(
       cli.action('test', (paths: string[], options: TestOptions) => test(cli.io, paths, options)),
@@ -133,19 +138,18 @@ Every folder below the paths that holds a kyverno-test.yaml is one test: its pol
 are evaluated on its resources as the validating webhook would when they are created, and each of
 its results is compared with what came out. Results of other kinds of policies are left out.
 
-Tags are not pinned unless --pin says so, so that a policy with verifyDigest denies them first.
-A result is wrong as well when it names a policy or a resource that the test does not have, and so
-is a test without any result about an image policy. With --strict the same goes for a resource
-that the policy is not about, which otherwise passes as it does in Kyverno.
+Tags are not pinned without --pin, so a policy with verifyDigest denies them. A result also fails if
+it names a policy or resource that the test lacks, and a test fails if it has no result for an image
+policy. A resource that the policy does not match passes, as in Kyverno, except with --strict.
 
 Beside kyverno-test.yaml, which Kyverno has to read as well, there may be a countersign-test.yaml:
   apiVersion: countersign.dev/v1
   kind: TestSettings
   registry: images                # a folder as for --registry, seen from this file
-  now: 2026-11-30T12:00:00Z       # the time of the test, for certificates and exceptions that end
+  now: 2026-11-30T12:00:00Z       # the time at which certificates and exceptions are checked
 
-An image with its signatures and attestations comes into a layout with --record, cosign save, or
-oras copy -r --to-oci-layout. A repository that has a layout is not asked for anywhere else.
+Put an image with its signatures and attestations into a layout with --record, cosign save, or oras
+copy -r --to-oci-layout. A repository that has a layout is never fetched from its registry.
 
 Exit codes: 0 everything as expected, 1 something is not, or nothing was tested, 2 bad input.
 

@@ -54,13 +54,16 @@ export function trustCommand(cli: Cli): Command {
     .description('Refresh Sigstore trusted roots through TUF: those of the config, or one.')
     .option('--config <file>', `the config with the trust list (default: ${DEFAULT_CONFIG})`)
     .option('--mirror <url>', `one TUF repository (default: ${PUBLIC_GOOD})`)
-    .option('--root <file>', 'the TUF root that is trusted to begin with')
+    .option('--root <file>', 'the initial TUF root.json')
     .option(
       '--out <file>',
       `where the trusted root goes (default: as in the config, or ${DEFAULT_OUT})`,
     )
-    .option('--check', 'write nothing; exit 1 for a file that is outdated or about to end')
-    .option('--offline', 'ask nobody: report on what is there, or write the copy of this package')
+    .option('--check', 'write nothing; exit 1 for a file that is outdated or about to expire')
+    .option(
+      '--offline',
+      'make no network calls: report on existing files, or write the bundled copy',
+    )
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(cli.action('trust', (options: TrustOptions) => trust(cli.io, options)))
@@ -240,7 +243,7 @@ Beside trusted_root.json the metadata it came with is kept in trusted_root.tuf; 
 refresh refuses a repository that is older. Nothing is written unless everything verifies.
 
 Exit codes: 0 unchanged or updated, 1 the repository does not verify, has expired or does not answer
-(with --check also: the file is outdated, missing, or ends soon), 2 bad input.
+(with --check also: the file is outdated, missing, or expires soon), 2 bad input.
 
 GitHub's repository, which vouches for attestations of private repositories, is in no package: its
 first root.json is in the source of GitHub's own command line, below

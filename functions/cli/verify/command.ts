@@ -34,15 +34,17 @@ interface VerifyOptions extends SignerOptions {
  */
 export function verifyCommand(cli: Cli): Command {
   const command = new Command('verify')
-    .description("Verify an image against a policy's attestors and say which signature said what.")
+    .description(
+      "Verify an image against a policy's attestors and explain the result of each signature.",
+    )
     .argument('<image>', 'image reference, by tag or digest')
-    .option('--policy <file>', 'policy document or folder whose attestors are asked')
+    .option('--policy <file>', 'policy document or folder with the attestors to verify against')
   return withSignerOptions(command)
     .option(
       '--config <file>',
       'the config whose trusted roots and key services are used (default: the public-good root only)',
     )
-    .option('--attestor <name>', 'ask only the attestor of this name')
+    .option('--attestor <name>', 'verify against this attestor only')
     .option('--any', 'one attestor that verifies is enough; without it all of them have to')
     .option('--plain-http', 'talk to the registry without TLS')
     .option('--region <name>', 'KMS region of references without one (default: $AWS_REGION)')
@@ -210,7 +212,7 @@ function hintOf(reason: string): string {
 }
 
 const HELP = `
-Exit codes: 0 verified, 1 not verified or could not be told, 2 bad input. Registry logins come from
+Exit codes: 0 verified, 1 not verified or inconclusive, 2 bad input. Registry logins come from
 $DOCKER_CONFIG/config.json or ~/.docker/config.json. Policies that name no trusted root use
 Sigstore's public-good instance, as it came with this program or as the config's trust list has it.
 A key or a certificate alone proves who signed; with --trusted-root a log has to have seen it as

@@ -29,22 +29,25 @@ export function withSignerOptions(command: Command): Command {
       '--key <file|reference>',
       'one key instead: a PEM public key, or a key in AWS KMS (awskms://…) or Vault (hashivault://name)',
     )
-    .option('--certificate-identity <name>', "keyless: the whole of one of the certificate's names")
-    .option('--certificate-identity-regexp <regexp>', 'the same, RE2; write ^…$ for all of a name')
-    .option('--certificate-oidc-issuer <url>', 'keyless: the whole issuer of the identity token')
-    .option('--certificate-oidc-issuer-regexp <regexp>', 'the same, RE2')
     .option(
-      '--certificate <file>',
-      "PEM of the signer's certificate, from an authority of one's own",
+      '--certificate-identity <name>',
+      'keyless: a subject alternative name of the certificate, matched exactly',
     )
+    .option(
+      '--certificate-identity-regexp <regexp>',
+      'the same, RE2; unanchored unless you write ^…$',
+    )
+    .option('--certificate-oidc-issuer <url>', 'keyless: the OIDC issuer, matched exactly')
+    .option('--certificate-oidc-issuer-regexp <regexp>', 'the same, RE2')
+    .option('--certificate <file>', "PEM of the signer's certificate, from your own CA")
     .option('--certificate-chain <file>', 'PEM of the certificates above it, up to the root')
     .option(
       '--trusted-root <file>',
-      "who has to have witnessed signatures (default for identities: $COUNTERSIGN_TRUSTED_ROOT, then Sigstore's public-good instance; for keys and certificates: nobody)",
+      "the Sigstore trusted root (default for identities: $COUNTERSIGN_TRUSTED_ROOT, then Sigstore's public-good instance; for keys and certificates: none)",
     )
-    .option('--insecure-ignore-tlog', 'ask for no entry in a transparency log')
-    .option('--insecure-ignore-sct', 'ask for no signed certificate timestamp')
-    .option('-a, --annotation <key=value...>', 'what has to be signed beside the image')
+    .option('--insecure-ignore-tlog', 'do not require a transparency log entry')
+    .option('--insecure-ignore-sct', 'do not require a signed certificate timestamp')
+    .option('-a, --annotation <key=value...>', 'annotations that the signature must carry')
     .addOption(new Option('--annotations <key=value...>').hideHelp())
 }
 

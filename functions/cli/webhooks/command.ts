@@ -20,7 +20,7 @@ interface WebhooksOptions extends SetupOptions {
 /** `countersign webhooks`: the webhook configurations of one cluster, from its policies. */
 export function webhooksCommand(cli: Cli): Command {
   return new Command('webhooks')
-    .description('Write what one cluster has to apply: webhook configurations for its policies.')
+    .description('Generate the webhook configurations for the policies of one cluster.')
     .requiredOption('--cluster <name>', 'the cluster, as the config names it')
     .option('--config <file>', 'the config', DEFAULT_CONFIG)
     .option(
@@ -29,7 +29,7 @@ export function webhooksCommand(cli: Cli): Command {
     )
     .option(
       '--token-placeholder [text]',
-      `write this in its place, \${${TOKEN_VARIABLE}} when absent`,
+      `write this instead of the token, \${${TOKEN_VARIABLE}} when absent`,
     )
     .addOption(
       new Option(
@@ -41,37 +41,40 @@ export function webhooksCommand(cli: Cli): Command {
     )
     .option(
       '--base-name <name>',
-      `what names end in; ${KYVERNO_BASE_NAME} names all as Kyverno does`,
+      `suffix of the generated names; ${KYVERNO_BASE_NAME} gives the names that Kyverno uses`,
       DEFAULT_BASE_NAME,
     )
     .option(
       '--ca-bundle <file>',
-      'PEM certificates that the endpoint is trusted by (default: those of the config)',
+      'PEM CA certificates of the endpoint (default: those of the config)',
     )
     .option(
       '--service <namespace/name>',
-      'call a Service of the cluster that leads to the endpoint, :port after it',
+      'reach the endpoint through this Service; append :port if needed',
     )
     .option(
       '--kubernetes <version>',
       'version of the API server, such as 1.36 (default: that of the config)',
     )
-    .option('--companion', 'policies of the API server itself about the annotations, too')
-    .option('--image-policy', 'files of ImagePolicyWebhook, too, for clusters with imageReview')
+    .option('--companion', 'also write native admission policies for the two annotations')
+    .option(
+      '--image-policy',
+      'also write the ImagePolicyWebhook files, for clusters with imageReview',
+    )
     .option('--force-ignore', 'fail open everywhere, whatever policies say')
     .option(
       '--no-safe-selectors',
-      'ask about kube-system, kube-node-lease and break-glass namespaces, too',
+      'do not exclude kube-system, kube-node-lease and break-glass namespaces',
     )
     .option(
       '--server-folder <folder>',
-      'where files of the API server will be on its machine',
+      'folder for the generated files on the host of the API server',
       '/etc/kubernetes/countersign',
     )
     .option('--out <folder>', 'write files')
-    .option('--check', 'write nothing: exit with 1 when the files in --out are not these')
+    .option('--check', 'write nothing: exit with 1 when the files in --out differ')
     .addOption(
-      new Option('-o, --output <format>', 'how to print (default: yaml, with --out text)').choices(
+      new Option('-o, --output <format>', 'output format (default: yaml, with --out text)').choices(
         FORMATS,
       ),
     )
@@ -168,27 +171,27 @@ function notesText(
 }
 
 const HELP = `
-The config has only hashes of tokens, and the URLs of webhooks hold a token: give the one of this
-cluster, or a placeholder for whoever deploys. Policies are those of the cluster. What the API
-server would refuse is not printed, and every fault is told at once.
+Webhook URLs contain the cluster's token, and the config has only its hash: pass the token, or a
+placeholder to fill in at deployment. Only the cluster's own policies are included. If the API
+server would refuse the result, every fault is listed and nothing is generated.
 
-What is never asked about: kube-system, kube-node-lease, and namespaces with the label
-countersign.dev/break-glass, so that a cluster can start and be mended while the functions are down.
-webhooks of the cluster in the config adds selectors of its own.
+Excluded by default: kube-system, kube-node-lease, and namespaces with the label
+countersign.dev/break-glass, so that a cluster can start and be repaired while the functions are
+down. Add selectors of your own under clusters[].webhooks in the config.
 
-A cluster with mtls or bearer in the config gets an AdmissionConfiguration and a kubeconfig beside
-its webhooks, which take an API server that one can start with them. So does ImagePolicyWebhook, for
-clusters with imageReview: --flavour image-policy writes its files alone, --image-policy beside the
-webhooks of another flavour, with all plugins in the one AdmissionConfiguration that an API server
-reads. It fails closed, and asks about Pods alone, in every namespace.
+A cluster with mtls or bearer also gets an AdmissionConfiguration and a kubeconfig; to use them you
+must control the API server's flags. The same goes for ImagePolicyWebhook, in clusters with
+imageReview: --flavour image-policy writes only its files, and --image-policy adds them to another
+flavour, with all plugins in one AdmissionConfiguration. That plugin fails closed and reviews Pods
+only, in every namespace.
 
 Apply this after deploying a new policy, and before deploying without an old one. A plain kubectl
 apply leaves companions that are no longer printed: docs/changing-policies.md has one that prunes.
 
-Exit codes: 0 written, 1 with --check: other files, 2 faults, nothing is written.
+Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
 
 Examples:
-  $ countersign webhooks --cluster prod-eu --token-file token.txt | kubectl apply -f -
+  $ countersign webhooks --cluster prod-eu --token-file prod-eu.token | kubectl apply -f -
   $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu
   $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu --check
   $ countersign webhooks --cluster edge --token-file - --flavour static --kubernetes 1.37 --out edge

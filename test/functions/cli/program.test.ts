@@ -59,7 +59,7 @@ describe('countersign --help', () => {
     async (command) => {
       const { out } = await countersign([...command.split(' '), '--help'])
       expect(out.replaceAll(/\s+/g, ' ')).toContain(
-        '-o, --output <format> how to print (choices: "text", "json", "yaml", default: "text")',
+        '-o, --output <format> output format (choices: "text", "json", "yaml", default: "text")',
       )
     },
   )
