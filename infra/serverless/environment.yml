@@ -1,4 +1,6 @@
-# Variables of all functions: what the config names by `…Env` and `env`, such as outcomes.key.secrets or registry logins. Everybody who may
-# read a function's configuration sees them, so give references, never the values:
+# Environment variables of all functions: those that the config names by `…Env` and `env`, such as
+# outcomes.key.secrets or registry logins. Use references, which keep secrets out of this file and
+# of the template. CloudFormation resolves them when it deploys, so anyone who may read a function's
+# configuration still sees the values.
 #   COUNTERSIGN_SEAL_SECRET: "{{resolve:secretsmanager:countersign/seal}}"
 {}
