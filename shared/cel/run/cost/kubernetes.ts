@@ -32,22 +32,30 @@ const FLAT =
   'format.named sign asInteger isInteger asApproximateFloat isGreaterThan isLessThan compareTo add sub major minor patch ' +
   'getScheme getHostname getHost getPort getEscapedPath getQuery'
 
+/** Strings longer than this are measured once, however often a value holds them. */
+const LONG_STRING = 1000
+
 /**
  * The cost of a deep traversal: a tenth per byte of strings and bytes, and 1 for any other scalar.
+ * `known` holds the cost of the parts seen so far. A list that holds another twice, and so on, is
+ * cheap to build, and would otherwise take exponential time before any cost limit applies.
  */
-export function traversalCost(value: CelResult | undefined): number {
+export function traversalCost(value: CelResult | undefined, known?: Map<CelValue, number>): number {
   if (typeof value === 'string') return Math.floor(utf8Length(value) * TRAVERSAL)
   if (value instanceof Uint8Array) return Math.floor(value.length * TRAVERSAL)
-  if (value !== undefined && isList(value)) {
-    let sum = 0
-    for (const element of value) sum += traversalCost(element)
-    return sum
-  }
-  // The cast is safe: `isMap` is false for an error.
-  if (value === undefined || !isMap(value as CelValue)) return 1
+  // The casts are safe: `isMap` is false for an error.
+  if (value === undefined || !(isList(value) || isMap(value as CelValue))) return 1
+  const parts = isList(value) ? value : [...mapEntries(value as { [key: string]: CelValue })].flat()
   let sum = 0
-  for (const [key, entry] of mapEntries(value as { [key: string]: CelValue })) {
-    sum += traversalCost(key) + traversalCost(entry)
+  for (const part of parts) {
+    if (typeof part === 'string' ? part.length <= LONG_STRING : typeof part !== 'object') {
+      sum += traversalCost(part)
+      continue
+    }
+    known ??= new Map()
+    const cost = known.get(part) ?? traversalCost(part, known)
+    known.set(part, cost)
+    sum += cost
   }
   return sum
 }

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { toTagged } from '#shared/cel/library/tagged.ts'
+import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { specLibrary } from '#shared/cel/library/tiers/spec.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import { toJson } from '#shared/cel/run/to-json.ts'
@@ -45,6 +46,31 @@ describe('a run ends long before it has looked at every part', () => {
       kind: 'error',
       code: 'evaluation',
       message: 'the evaluation does far more work than its cost pays for',
+    })
+  })
+})
+
+describe('the API server prices a list call by every part of the list', () => {
+  function indexOf(seed: string, levels: number) {
+    const source = `[${seed}]${'.map(a, [a, a])'.repeat(levels)}.indexOf(dyn(1))`
+    const result = compile(source, createEnvironment({ profile: 'kubernetes', variables: {} }))
+    if (!result.ok) throw new Error(result.issues[0]?.message)
+    const planned = plan(result.checked, {
+      profile: 'kubernetes',
+      implementations: kubernetesLibrary,
+    })
+    if (!planned.ok) throw new Error(planned.message)
+    return planned.program.evaluate({})
+  }
+
+  test('a shared part is paid for each time', () => {
+    expect(indexOf('{1: [1, 2, 3]}', 4).cost - indexOf('{1: [1, 2]}', 4).cost).toBe(2 ** 4)
+  })
+
+  test('the cost limit is reached without visiting them all', () => {
+    expect(indexOf('[1, 2]', LEVELS)).toMatchObject({
+      kind: 'error',
+      message: expect.stringContaining('cost limit exceeded'),
     })
   })
 })
