@@ -1,4 +1,4 @@
-import { MAX_CACHE_ENTRIES } from './limits.ts'
+import { MAX_CACHE_ENTRIES } from './limits/cache.ts'
 
 /**
  * Settled values with an expiry, at most `maxEntries` of them: the one unused for longest goes first.

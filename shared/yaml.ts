@@ -1,7 +1,8 @@
 import { LineCounter } from 'yaml'
 import { AdmissionError } from './errors.ts'
 import { type JsonValue, parseJson } from './json.ts'
-import { MAX_LISTED_FAULTS, MAX_YAML_VALUES } from './limits.ts'
+import { MAX_YAML_VALUES } from './limits/documents.ts'
+import { MAX_LISTED_FAULTS } from './limits/review.ts'
 import { parseNodes, readNodes } from './yaml/reader.ts'
 
 /**

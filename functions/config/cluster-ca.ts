@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import path from 'node:path'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
-import { MAX_CLUSTER_CA_CHARS } from '#shared/limits.ts'
+import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 

@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
-import { MAX_POLICY_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BYTES } from '#shared/limits/documents.ts'
 import { fileReason } from './file-reason.ts'
 
 /** A file's contents, with its path as the operator wrote it. */

@@ -8,7 +8,7 @@ import {
   type YAMLParseError,
 } from 'yaml'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
-import { MAX_YAML_ALIASES } from '#shared/limits.ts'
+import { MAX_YAML_ALIASES } from '#shared/limits/documents.ts'
 import { countedFaults } from './faults.ts'
 import { fileReason } from './file-reason.ts'
 import { readText, type TextFile } from './read.ts'

@@ -5,7 +5,7 @@ import {
   MAX_TIMEOUT_SECONDS,
   MIN_DEADLINE_MS,
   TIMEOUT_ROUNDING_MS,
-} from '#shared/limits.ts'
+} from '#shared/limits/review.ts'
 
 /** Runs `work` after a delay and returns a function that cancels it. Tests supply their own. */
 export type Schedule = (work: () => void, ms: number) => () => void

@@ -7,7 +7,7 @@ import { jsonLog } from '#functions/door/log.ts'
 import { type TlsClientAuth, verifiedCertificate } from '#functions/platform/certificate-worker.ts'
 import { portableHash } from '#functions/platform/hash-portable.ts'
 import type { EnvVars } from '#functions/platform/ports.ts'
-import { MAX_BODY_BYTES } from '#shared/limits.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
 const deployment = parseDeployment(text)
 const log = jsonLog((line) => console.log(line))

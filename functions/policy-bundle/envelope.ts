@@ -1,7 +1,7 @@
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson } from '#shared/json.ts'
-import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { type Envelope, openEnvelope } from '#shared/signature/dsse.ts'
 import { refused } from './faults.ts'
 import type { BundleKey } from './key.ts'

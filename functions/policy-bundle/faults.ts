@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { networkCodeOf } from '#shared/registry/fetch.ts'
 
 /** The error for a policy bundle that was fetched but is not acceptable. */

@@ -6,13 +6,13 @@ import type { Assemble, Flows } from '#functions/door/flows.ts'
 import type { Platform } from '#functions/platform/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
-  DEFAULT_TIMEOUT_SECONDS,
   MAX_POLICY_BUNDLE_REFRESHES,
   POLICY_BUNDLE_POLL_MS,
   POLICY_BUNDLE_RETRY_MS,
   POLICY_BUNDLE_TIMEOUT_MS,
   POLICY_BUNDLE_WAIT_MS,
-} from '#shared/limits.ts'
+} from '#shared/limits/policy-bundle.ts'
+import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
 import { type Accepted, acceptPayload, checkExpiry, isNewer } from './accept.ts'
 import { openBundle } from './envelope.ts'

@@ -3,7 +3,7 @@ import { type PackedPolicies, unpackPolicies } from '#functions/deployment/deplo
 import { endpointsOf } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
-import { MAX_POLICY_BUNDLE_VALUES } from '#shared/limits.ts'
+import { MAX_POLICY_BUNDLE_VALUES } from '#shared/limits/policy-bundle.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './faults.ts'
 import { policyFault } from './shape/policy.ts'

@@ -9,7 +9,7 @@ import {
   parseJson,
   stringifyJson,
 } from '../json.ts'
-import { MAX_PATCH_COPY_BYTES } from '../limits.ts'
+import { MAX_PATCH_COPY_BYTES } from '../limits/review.ts'
 import {
   arrayIndex,
   type Container,

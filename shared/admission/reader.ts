@@ -1,6 +1,6 @@
 import { AdmissionError, type Fault } from '../errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { MAX_FAULTS, MAX_IDENTIFIER_CHARS, MAX_LISTED_FAULTS } from '../limits.ts'
+import { MAX_FAULTS, MAX_IDENTIFIER_CHARS, MAX_LISTED_FAULTS } from '../limits/review.ts'
 
 /** Reads members of the review and remembers everything that is wrong with them. */
 export class Reader {

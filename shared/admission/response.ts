@@ -8,7 +8,7 @@ import {
   MAX_MESSAGE_CHARS,
   MAX_WARNING_CHARS,
   MAX_WARNINGS_CHARS,
-} from '../limits.ts'
+} from '../limits/review.ts'
 import { decodePatch, encodePatch } from './patch.ts'
 import {
   ADMISSION_API_VERSION,

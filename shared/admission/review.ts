@@ -1,5 +1,5 @@
 import { copyJson, getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { MAX_IDENTIFIER_CHARS } from '../limits.ts'
+import { MAX_IDENTIFIER_CHARS } from '../limits/review.ts'
 import { describe, isAbsent, quote, Reader } from './reader.ts'
 import {
   ADMISSION_API_VERSION,

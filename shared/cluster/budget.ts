@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
-import { MAX_CONTEXT_CONCURRENCY } from '../limits.ts'
+import { MAX_CONTEXT_CONCURRENCY } from '../limits/cluster.ts'
 import type { CallContext } from '../registry/fetch.ts'
 
 /** Per-review limits on one kind of outbound call: to the API server, or by policies over HTTP. */

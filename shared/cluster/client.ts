@@ -9,7 +9,7 @@ import {
   MAX_CLUSTER_ANSWER_BYTES,
   MAX_CLUSTER_VALUES,
   NAMESPACE_TTL_MS,
-} from '../limits.ts'
+} from '../limits/cluster.ts'
 import type { FetchPort } from '../ports.ts'
 import {
   type CallContext,

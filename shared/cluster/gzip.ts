@@ -1,5 +1,5 @@
 import { type Bytes, concat, fromBase64, fromUtf8, toBase64, utf8 } from '../bytes.ts'
-import { MAX_UNPACKED_BYTES } from '../limits.ts'
+import { MAX_UNPACKED_BYTES } from '../limits/cluster.ts'
 
 /** Gzips a string and encodes the result as base64. */
 export async function compress(text: string): Promise<string> {

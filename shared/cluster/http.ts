@@ -4,11 +4,11 @@ import { AdmissionError } from '../errors.ts'
 import { decodeJson, goJson, isJsonObject, type JsonValue, setOwn } from '../json.ts'
 import {
   HTTP_CALL_TIMEOUT_MS,
-  MAX_DOCUMENT_VALUES,
   MAX_HTTP_ANSWER_BYTES,
   MAX_HTTP_HEADER_CHARS,
   MAX_HTTP_HEADERS,
-} from '../limits.ts'
+} from '../limits/cluster.ts'
+import { MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
 import type { FetchPort, TrustingFetch } from '../ports.ts'
 import { type CallContext, createGuardedFetch, type GuardedRequest } from '../registry/fetch.ts'
 import { asHttpFault } from './fault.ts'

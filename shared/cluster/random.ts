@@ -1,7 +1,7 @@
 import { compileRegex } from '../cel/regex/engine.ts'
 import type { RegexNode } from '../cel/regex/node.ts'
 import { parse } from '../cel/regex/parse.ts'
-import { MAX_RANDOM_CHARS } from '../limits.ts'
+import { MAX_RANDOM_CHARS } from '../limits/cluster.ts'
 
 /** Returns a uniformly distributed integer in [0, `bound`). */
 export type Draw = (bound: number) => number

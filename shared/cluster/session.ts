@@ -5,7 +5,7 @@ import {
   MAX_CLUSTER_REVIEW_BYTES,
   MAX_HTTP_CALLS,
   MAX_HTTP_REVIEW_BYTES,
-} from '../limits.ts'
+} from '../limits/cluster.ts'
 import { CallBudget } from './budget.ts'
 import type {
   ClusterSession,

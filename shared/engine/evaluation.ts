@@ -1,6 +1,6 @@
 import type { Host } from '../cel/types.ts'
 import { type AdmissionError, unreachable } from '../errors.ts'
-import { MAX_SETTLE_ROUNDS } from '../limits.ts'
+import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
 import { type EvaluationResult, evaluate, matchConditions } from '../policy/evaluate.ts'
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import { imagesOf } from '../policy/images.ts'

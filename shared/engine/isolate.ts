@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { Cache } from '../cache.ts'
 import type { ContextPorts } from '../cluster/types.ts'
-import { MAX_RESOLVED_ATTESTORS } from '../limits.ts'
+import { MAX_RESOLVED_ATTESTORS } from '../limits/signature.ts'
 import type { KeyRing } from '../outcome/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { CompiledPolicy } from '../policy/types.ts'

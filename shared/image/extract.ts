@@ -1,7 +1,7 @@
 import type { AdmissionRequest, GroupVersionKind } from '../admission/types.ts'
 import { AdmissionError, type Fault } from '../errors.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { MAX_FAULTS, MAX_IMAGES, MAX_LISTED_FAULTS } from '../limits.ts'
+import { MAX_FAULTS, MAX_IMAGES, MAX_LISTED_FAULTS } from '../limits/review.ts'
 import type { ExtractedImage } from './types.ts'
 
 /** The lists of a Pod spec that hold images, by the name of their extractor. */

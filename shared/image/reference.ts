@@ -1,6 +1,6 @@
 import { digestBytes } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import { MAX_REFERENCE_CHARS } from '../limits.ts'
+import { MAX_REFERENCE_CHARS } from '../limits/review.ts'
 import type { ImageReference } from './types.ts'
 
 /** Docker Hub's canonical name in go-containerregistry, and its usual alias. */

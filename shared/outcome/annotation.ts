@@ -2,7 +2,7 @@ import { escapePointer } from '../admission/pointer.ts'
 import type { JsonPatchOperation } from '../admission/types.ts'
 import { utf8 } from '../bytes.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { MAX_ANNOTATIONS_BYTES } from '../limits.ts'
+import { MAX_ANNOTATIONS_BYTES } from '../limits/seal.ts'
 
 /** The readable record of what the mutate phase found. It decides nothing. */
 export const OUTCOMES_ANNOTATION = 'kyverno.io/image-verification-outcomes'

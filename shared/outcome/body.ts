@@ -2,7 +2,7 @@ import { type Bytes, isDigest, utf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { pinnedDigest } from '../image/pin.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue, stringifyJson } from '../json.ts'
-import { MAX_SEAL_BYTES } from '../limits.ts'
+import { MAX_SEAL_BYTES } from '../limits/seal.ts'
 import { isLasting } from './facts.ts'
 import type { Fact, Outcomes } from './types.ts'
 

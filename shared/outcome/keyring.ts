@@ -1,7 +1,7 @@
 import { type Bytes, concat, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '../errors.ts'
-import { MIN_SECRET_BYTES } from '../limits.ts'
+import { MIN_SECRET_BYTES } from '../limits/seal.ts'
 import type { HashPort, KmsKey, KmsPort } from '../ports.ts'
 import type { KeyRing, MacKey } from './types.ts'
 

@@ -1,6 +1,6 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
 import { goJson, goJsonString, type JsonValue, parseJson } from '../json.ts'
-import { MAX_OUTCOMES_BYTES } from '../limits.ts'
+import { MAX_OUTCOMES_BYTES } from '../limits/seal.ts'
 import type { OutcomeRecord } from './types.ts'
 
 /** Longest message that is tried when the record is too large, characters; then half of it, and so on. */

@@ -1,6 +1,6 @@
 import { type Bytes, concat, equal, fromBase64Url, toBase64Url, utf8 } from '../bytes.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
-import { MAX_SEAL_BYTES, MAX_SEAL_CHARS, MAX_SEAL_TTL_MS, SEAL_SKEW_MS } from '../limits.ts'
+import { MAX_SEAL_BYTES, MAX_SEAL_CHARS, MAX_SEAL_TTL_MS, SEAL_SKEW_MS } from '../limits/seal.ts'
 import { decodeBody, encodeBody, type SealBody } from './body.ts'
 import { KID } from './keyring.ts'
 import type { KeyRing, MacKey, Opened, Outcomes, SealContext } from './types.ts'

@@ -1,7 +1,7 @@
 import type { Activation, Frame } from '../cel/run/frame.ts'
 import type { Program } from '../cel/run/program.ts'
 import { CelError } from '../cel/values.ts'
-import { MAX_ATTESTOR_TEXT_CHARS } from '../limits.ts'
+import { MAX_ATTESTOR_TEXT_CHARS } from '../limits/signature.ts'
 import { AttestorValue, type EvaluateAttestorInputs } from './image-library.ts'
 
 /** An attestor with the programs that compute its fields; `gives` names the field in messages. */

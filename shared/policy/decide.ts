@@ -1,5 +1,6 @@
 import type { AdmissionStatus, Decision } from '../admission/types.ts'
-import { MAX_AUDIT_VALUE_CHARS, MAX_RECORDED_CHARS } from '../limits.ts'
+import { MAX_RECORDED_CHARS } from '../limits/events.ts'
+import { MAX_AUDIT_VALUE_CHARS } from '../limits/review.ts'
 import { denialStatus, type PolicyResult, resultKey, sentence, truncate } from './denial-message.ts'
 import { type CompiledPolicy, compareTexts, type ValidationAction } from './types.ts'
 

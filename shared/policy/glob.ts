@@ -1,5 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import { MAX_GLOB_CHARS } from '../limits.ts'
+import { MAX_GLOB_CHARS } from '../limits/documents.ts'
 import { type Glob, plainGlob } from './plain-glob.ts'
 
 /** A compiled glob. Throws `POLICY_INVALID` with the place of the fault when the pattern is not one. */

@@ -1,7 +1,7 @@
 import { toBase64, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
-import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '../limits.ts'
+import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '../limits/registry.ts'
 import type { CredentialsPort, RegistryCredential } from '../ports.ts'
 import type { AddressPolicy } from './address.ts'
 import { type Challenge, parseChallenges } from './challenge.ts'

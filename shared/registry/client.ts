@@ -1,5 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import { REGISTRY_CALL_TIMEOUT_MS } from '../limits.ts'
+import { REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
 import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { type AddressOptions, createAddressPolicy } from './address.ts'
 import { createAuth } from './auth.ts'

@@ -1,6 +1,11 @@
 import { type Bytes, fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import { MAX_ERROR_BYTES, MAX_REDIRECTS, MAX_TRIES, REGISTRY_RETRY_DELAY_MS } from '../limits.ts'
+import {
+  MAX_ERROR_BYTES,
+  MAX_REDIRECTS,
+  MAX_TRIES,
+  REGISTRY_RETRY_DELAY_MS,
+} from '../limits/registry.ts'
 import type { FetchPort } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'

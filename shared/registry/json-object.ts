@@ -6,7 +6,7 @@ import {
   MAX_DOCUMENT_VALUES,
   MAX_MANIFEST_DEPTH,
   MIN_DOCUMENT_VALUES,
-} from '../limits.ts'
+} from '../limits/registry.ts'
 
 /** A JSON object from a registry. Read own properties only, with `field`. */
 export interface RegistryObject {

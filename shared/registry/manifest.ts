@@ -1,7 +1,7 @@
 import { type Bytes, digestBytes, sha256Digest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import type { JsonValue } from '../json.ts'
-import { MAX_LAYER_ANNOTATION_BYTES } from '../limits.ts'
+import { MAX_LAYER_ANNOTATION_BYTES } from '../limits/registry.ts'
 import { field, isObject, parseJsonObject, type RegistryObject } from './json-object.ts'
 import type { Descriptor, Manifest } from './types.ts'
 

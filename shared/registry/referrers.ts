@@ -1,5 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits.ts'
+import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
 import { errorCodeOf, type GuardedResponse } from './fetch.ts'
 import { field, parseJsonObject } from './json-object.ts'
 import { nextPage } from './link.ts'

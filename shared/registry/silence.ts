@@ -1,6 +1,6 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
-import { REGISTRY_CALL_TIMEOUT_MS, SILENCE_MS, SILENT_AFTER_MS } from '../limits.ts'
+import { REGISTRY_CALL_TIMEOUT_MS, SILENCE_MS, SILENT_AFTER_MS } from '../limits/registry.ts'
 
 /** An unresponsive host, and how long a call waited for it. */
 export type SilentHost = readonly [host: string, waitedMs: number]

@@ -4,7 +4,7 @@ import {
   MAX_TOKEN_BYTES,
   REGISTRY_TOKEN_SLACK_MS,
   REGISTRY_TOKEN_TTL_MS,
-} from '../limits.ts'
+} from '../limits/registry.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
 import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
 

@@ -2,7 +2,7 @@ import type { AdmissionRequest, Operation } from '../admission/types.ts'
 import type { AppliedPolicy, EngineDecision, ReviewPhase } from '../engine/types.ts'
 import { pinnedDigest } from '../image/pin.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
-import { MAX_EVENT_PROPERTIES, MAX_RECORDED, MAX_RECORDED_CHARS } from '../limits.ts'
+import { MAX_EVENT_PROPERTIES, MAX_RECORDED, MAX_RECORDED_CHARS } from '../limits/events.ts'
 
 /**
  * Statuses as policy reports spell them. `warn`: admitted unevaluated, because failurePolicy is

@@ -1,5 +1,5 @@
 import { type Bytes, concat } from '../bytes.ts'
-import { MAX_DER_ELEMENTS } from '../limits.ts'
+import { MAX_DER_ELEMENTS } from '../limits/signature.ts'
 
 /** ASN.1 tags this folder reads. */
 export const TAG = {

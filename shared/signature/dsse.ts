@@ -1,6 +1,6 @@
 import { type Bytes, concat, fromBase64, utf8 } from '../bytes.ts'
 import type { JsonValue } from '../json.ts'
-import { MAX_BLOB_BYTES } from '../limits.ts'
+import { MAX_BLOB_BYTES } from '../limits/registry.ts'
 import { dig, malformed, quote, readSignature } from './untrusted.ts'
 
 /** Payload type of an in-toto statement. */

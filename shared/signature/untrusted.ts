@@ -1,7 +1,7 @@
 import { type Bytes, digestBytes, equal, fromBase64, toHex } from '../bytes.ts'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
-import { MAX_SIGNATURE_BYTES } from '../limits.ts'
+import { MAX_SIGNATURE_BYTES } from '../limits/signature.ts'
 import { maxValuesOf } from '../registry/json-object.ts'
 import type { Descriptor } from '../registry/types.ts'
 

@@ -1,10 +1,6 @@
 import { loadRegex } from '../cel/regex/load.ts'
-import {
-  DEFAULT_TIMEOUT_SECONDS,
-  MAX_TIMEOUT_SECONDS,
-  MAX_WEBHOOK_URL_CHARS,
-  WEBHOOK_CLIENTS,
-} from '../limits.ts'
+import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../limits/review.ts'
+import { MAX_WEBHOOK_URL_CHARS, WEBHOOK_CLIENTS } from '../limits/webhook.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'

@@ -1,5 +1,5 @@
 import type { Fault } from '../errors.ts'
-import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits.ts'
+import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits/review.ts'
 import { urlFaults } from './client-config.ts'
 import { type CallerCredential, userOf } from './kubeconfig-user.ts'
 

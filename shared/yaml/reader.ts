@@ -13,7 +13,7 @@ import {
   type YAMLMap,
 } from 'yaml'
 import { isJsonObject, type JsonValue, setOwn } from '../json.ts'
-import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits.ts'
+import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/documents.ts'
 import { jsonOf, NotJson, resolve } from './scalars.ts'
 
 /** One thing that keeps a document from being JSON, and where. */

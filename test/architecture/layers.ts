@@ -4,7 +4,7 @@
  */
 export const LAYERS: Readonly<Record<string, string>> = {
   shared:
-    '* yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < webhook report',
+    '* limits yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < webhook report',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
   'shared/engine': 'facts < * existing hand-over messages',

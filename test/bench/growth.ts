@@ -1,4 +1,4 @@
-import { SEAL_TTL_MS } from '#shared/limits.ts'
+import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import {
   callFor,
   createWorld,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits.ts'
+import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import { outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, matching, ownWebhooks, trusting } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'

@@ -10,7 +10,7 @@ import type { DevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Platform } from '#functions/platform/ports.ts'
 import type { Phase } from '#shared/admission/response.ts'
-import { MAX_BODY_BYTES } from '#shared/limits.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
 /** The environment that the functions run in. */

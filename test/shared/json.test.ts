@@ -16,7 +16,7 @@ import {
   setOwn,
   stringifyJson,
 } from '#shared/json.ts'
-import { MAX_JSON_DEPTH } from '#shared/limits.ts'
+import { MAX_JSON_DEPTH } from '#shared/limits/documents.ts'
 
 /** Message of the `JSON_INVALID` that a function throws. */
 function refusal(run: () => unknown): string {

@@ -11,7 +11,7 @@ import { bundleKey } from '#functions/policy-bundle/key.ts'
 import { type PolicyPayload, readPayload } from '#functions/policy-bundle/payload.ts'
 import { concat, sha256, toHex } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 
 /** A policy bundle's metadata, as the command prints it. */

@@ -1,7 +1,7 @@
 import type { Profile } from '#shared/cel/types.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
-import { CEL_MAX_LINE_BYTES } from '#shared/limits.ts'
+import { CEL_MAX_LINE_BYTES } from '#shared/limits/cel.ts'
 import type { ExitCode, Io } from '../common/io.ts'
 import { type Line, linesOf } from '../common/lines.ts'
 import { toCelRequest } from './request.ts'

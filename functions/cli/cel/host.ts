@@ -4,7 +4,7 @@ import { withDoubles } from '#shared/cel/doubles.ts'
 import type { Host, HostAnswer, HostCall } from '#shared/cel/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonValue } from '#shared/json.ts'
-import { CEL_MAX_UNPACKED_BYTES } from '#shared/limits.ts'
+import { CEL_MAX_UNPACKED_BYTES } from '#shared/limits/cel.ts'
 import { parseYaml } from '#shared/yaml.ts'
 
 type Answer = (argument: JsonValue | undefined, now: () => number) => JsonValue

@@ -3,7 +3,7 @@ import { readText } from '#functions/disk/read.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
-import { MAX_BODY_BYTES } from '#shared/limits.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 import type { Io } from '../common/io.ts'
 

@@ -19,7 +19,7 @@ import type {
   TypeName,
 } from '#shared/cel/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { CEL_KEPT_CHARS, CEL_KEPT_PROGRAMS } from '#shared/limits.ts'
+import { CEL_KEPT_CHARS, CEL_KEPT_PROGRAMS } from '#shared/limits/cel.ts'
 import {
   kubernetesEnvironment,
   kyvernoEnvironment,

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
-import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits.ts'
+import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
 import { urlFaults } from '#shared/webhook/client-config.ts'
 import { type Door, routeUrl } from './doors.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'

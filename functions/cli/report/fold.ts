@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_REPORT_RESULTS } from '#shared/limits.ts'
+import { MAX_REPORT_RESULTS } from '#shared/limits/events.ts'
 import type { EventStatus, PolicyEvent } from '#shared/report/event.ts'
 
 /** Filters on the events of a report. */

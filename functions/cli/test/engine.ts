@@ -4,7 +4,7 @@ import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { AppliedPolicy, Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { SEAL_TTL_MS } from '#shared/limits.ts'
+import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
 /** Deadline for evaluating one object, milliseconds. */

@@ -6,7 +6,7 @@ import { type EnvVars, kmsFrom, type Platform, vaultFrom } from '#functions/plat
 import type { HttpClient } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/facts/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_BODY_BYTES } from '#shared/limits.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'

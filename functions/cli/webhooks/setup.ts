@@ -4,7 +4,7 @@ import { type Endpoints, endpointOf, endpointsOf } from '#functions/deployment/e
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Fault } from '#shared/errors.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { type Companion, companionPolicies } from '#shared/webhook/companion.ts'
+import { type Companion, companionPolicies } from '#shared/webhook/companion/generate.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'

@@ -6,7 +6,7 @@ import {
   MAX_IMAGE_REVIEW_TTL_SECONDS,
   MAX_TIMEOUT_SECONDS,
   MIN_CLUSTER_BODY_BYTES,
-} from '#shared/limits.ts'
+} from '#shared/limits/review.ts'
 import type { Schema } from '../json-schema.ts'
 import { ENV_NAME } from './values.ts'
 import { WEBHOOKS } from './webhooks.ts'

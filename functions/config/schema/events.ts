@@ -1,4 +1,4 @@
-import { DEFAULT_EVENT_BATCH, MAX_QUEUED_EVENTS } from '#shared/limits.ts'
+import { DEFAULT_EVENT_BATCH, MAX_QUEUED_EVENTS } from '#shared/limits/events.ts'
 import type { Schema } from '../json-schema.ts'
 import { AWS_REGION, ENV_NAME } from './values.ts'
 

@@ -1,4 +1,4 @@
-import { MAX_SEAL_TTL_MS } from '#shared/limits.ts'
+import { MAX_SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import type { Schema } from '../json-schema.ts'
 import { ENV_NAME } from './values.ts'
 

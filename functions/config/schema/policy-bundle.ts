@@ -1,4 +1,7 @@
-import { MAX_POLICY_BUNDLE_AGE_MS, MIN_POLICY_BUNDLE_REFRESH_MS } from '#shared/limits.ts'
+import {
+  MAX_POLICY_BUNDLE_AGE_MS,
+  MIN_POLICY_BUNDLE_REFRESH_MS,
+} from '#shared/limits/policy-bundle.ts'
 import type { Schema } from '../json-schema.ts'
 import { AWS_REGION } from './values.ts'
 

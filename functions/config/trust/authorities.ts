@@ -1,7 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
 import { decodeJson, type JsonValue } from '#shared/json.ts'
-import { TRUST_ENDS_SOON_DAYS } from '#shared/limits.ts'
+import { TRUST_ENDS_SOON_DAYS } from '#shared/limits/signature.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
 /** The kinds of entry in a trusted root. `log` is Rekor and `certificate log` is a CT log. */

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { readBytesIfThere } from '#functions/disk/read.ts'
 import { decodeJson } from '#shared/json.ts'
-import { TRUST_STALE_DAYS } from '#shared/limits.ts'
+import { TRUST_STALE_DAYS } from '#shared/limits/signature.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 import { dayOf } from './authorities.ts'
 

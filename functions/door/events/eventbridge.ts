@@ -7,7 +7,7 @@ import {
   EVENTBRIDGE_MAX_BYTES,
   EVENTBRIDGE_MAX_ENTRIES,
   MAX_SINK_ANSWER_BYTES,
-} from '#shared/limits.ts'
+} from '#shared/limits/events.ts'
 import type { FetchPort, HashPort } from '#shared/ports.ts'
 import { readResponseBody } from '#shared/registry/body.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'

@@ -1,5 +1,6 @@
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { MAX_QUEUED_EVENTS, MAX_TRIES, SINK_PAUSE_MS, SINK_TIMEOUT_MS } from '#shared/limits.ts'
+import { MAX_QUEUED_EVENTS, SINK_PAUSE_MS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
+import { MAX_TRIES } from '#shared/limits/registry.ts'
 import type { LogPort } from '#shared/ports.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'
 import { withTimeout } from '#shared/timeout.ts'

@@ -1,6 +1,6 @@
 import type { Config, SinkConfig } from '#functions/deployment/config.ts'
 import { awsCredentials, fetchFrom, type Platform } from '#functions/platform/ports.ts'
-import { DEFAULT_EVENT_BATCH } from '#shared/limits.ts'
+import { DEFAULT_EVENT_BATCH } from '#shared/limits/events.ts'
 import type { PolicyEvent } from '#shared/report/event.ts'
 import type { Sink } from './delivery.ts'
 import { eventBridgeSink } from './eventbridge.ts'

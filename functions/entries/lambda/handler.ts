@@ -3,7 +3,7 @@ import { schedule } from '#functions/door/deadline.ts'
 import { readCertificate } from '#functions/platform/certificate-node.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { fromBase64 } from '#shared/bytes.ts'
-import { EVENT_HOLD_MS } from '#shared/limits.ts'
+import { EVENT_HOLD_MS } from '#shared/limits/events.ts'
 
 /** The members we use of an HTTP API event (payload 2.0); Function URLs send the same. */
 export interface HttpEvent {

@@ -4,7 +4,7 @@ import { jsonLog } from '#functions/door/log.ts'
 import { STAGE_VARIABLE, stagedLog } from '#functions/door/metrics.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Platform } from '#functions/platform/ports.ts'
-import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits.ts'
+import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
 /** The deployment embedded in this function bundle. */
 export const deployment = parseDeployment(text)

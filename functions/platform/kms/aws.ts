@@ -1,7 +1,7 @@
 import type { KMSClient, SigningAlgorithmSpec } from '@aws-sdk/client-kms'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { KMS_CALL_TIMEOUT_MS } from '#shared/limits.ts'
+import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey, KmsVerification } from '#shared/ports.ts'
 import { describeKmsError } from './aws-error.ts'
 import { callKms } from './call.ts'

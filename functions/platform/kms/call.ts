@@ -1,5 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { KMS_BACKOFF_MS, MAX_TRIES } from '#shared/limits.ts'
+import { KMS_BACKOFF_MS } from '#shared/limits/kms.ts'
+import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
 import type { KmsFault } from './aws-error.ts'
 

@@ -1,12 +1,8 @@
 import { toBase64 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
-import {
-  KMS_CALL_TIMEOUT_MS,
-  MAX_DOCUMENT_VALUES,
-  MAX_VAULT_ANSWER_BYTES,
-  MAX_VAULT_DEPTH,
-} from '#shared/limits.ts'
+import { KMS_CALL_TIMEOUT_MS, MAX_VAULT_ANSWER_BYTES, MAX_VAULT_DEPTH } from '#shared/limits/kms.ts'
+import { MAX_DOCUMENT_VALUES } from '#shared/limits/registry.ts'
 import type {
   FetchPort,
   VaultKey,

@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { AZURE_REFRESH_TOKEN_TTL_MS } from '#shared/limits.ts'
+import { AZURE_REFRESH_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 import type { Login } from './cache.ts'
 import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'

@@ -5,7 +5,7 @@ import {
   LOGIN_SLACK_MS,
   MAX_KEPT_TOKENS,
   MAX_REGISTRY_TOKEN_TTL_MS,
-} from '#shared/limits.ts'
+} from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 
 /** A credential and its expiry in epoch milliseconds. */

@@ -1,5 +1,9 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS, REGISTRY_TOKEN_TTL_MS } from '#shared/limits.ts'
+import {
+  MAX_TOKEN_BYTES,
+  REGISTRY_CALL_TIMEOUT_MS,
+  REGISTRY_TOKEN_TTL_MS,
+} from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createGuardedFetch, type GuardedRequest } from '#shared/registry/fetch.ts'

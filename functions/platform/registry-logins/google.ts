@@ -1,6 +1,6 @@
 import { fromBase64, toBase64Url, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { GOOGLE_ASSERTION_TTL_MS } from '#shared/limits.ts'
+import { GOOGLE_ASSERTION_TTL_MS } from '#shared/limits/registry.ts'
 import type { Login } from './cache.ts'
 import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
 

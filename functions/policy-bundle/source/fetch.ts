@@ -1,6 +1,6 @@
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { fetchFrom } from '#functions/platform/ports.ts'
-import { MAX_ETAG_CHARS, MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
+import { MAX_ETAG_CHARS, MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { asBundleFault, unavailable } from '../faults.ts'
 import { readR2 } from './r2.ts'

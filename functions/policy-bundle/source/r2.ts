@@ -1,5 +1,5 @@
 import type { BundleSource } from '#functions/deployment/config.ts'
-import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { refused, unavailable } from '../faults.ts'
 import type { FetchContext, Fetched } from './types.ts'
 

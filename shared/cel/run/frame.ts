@@ -1,4 +1,4 @@
-import { CEL_MAX_UNPAID_STEPS, CEL_PER_CALL_COST } from '../../limits.ts'
+import { CEL_MAX_UNPAID_WORK, CEL_PER_CALL_COST } from '../../limits/cel.ts'
 import { runeCount } from '../code-points.ts'
 import type { Budget, Host } from '../types.ts'
 import { CelError, type CelResult, type CelValue } from '../values.ts'
@@ -121,7 +121,7 @@ export class Frame {
    */
   countWork(units: number): void {
     this.#work += units
-    if (this.#work > CEL_MAX_UNPAID_STEPS) {
+    if (this.#work > CEL_MAX_UNPAID_WORK) {
       throw new Stop('evaluation', 'the evaluation does far more work than its cost pays for')
     }
   }

@@ -1,6 +1,6 @@
 import type { HostAnswer } from '../../cel/types.ts'
 import type { JsonValue } from '../../json.ts'
-import { MAX_HOST_CALLS } from '../../limits.ts'
+import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import type { CompiledPolicy, PolicyAttestor } from '../../policy/types.ts'
 import { type Inconclusive, unread } from './inconclusive.ts'
 import type { Asked, Settled } from './settled.ts'

@@ -1,7 +1,7 @@
 import { isDigest } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../../json.ts'
-import { MAX_BLOB_BYTES } from '../../limits.ts'
+import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { maxValuesOf } from '../../registry/json-object.ts'
 import type { Descriptor, Manifest, RegistrySession, ResolvedImage } from '../../registry/types.ts'
 

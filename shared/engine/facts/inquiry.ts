@@ -1,4 +1,4 @@
-import { SILENCE_MS } from '../../limits.ts'
+import { SILENCE_MS } from '../../limits/registry.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { SilentHost } from '../../registry/silence.ts'

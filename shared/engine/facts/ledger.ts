@@ -1,6 +1,6 @@
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import type { JsonValue } from '../../json.ts'
-import { MAX_HOST_CALLS } from '../../limits.ts'
+import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import type { FactSet } from '../../outcome/facts.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import {

@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
-import { MAX_SILENT_HOSTS } from '../../limits.ts'
+import { MAX_SILENT_HOSTS } from '../../limits/registry.ts'
 import type { OutcomeAnnotations } from '../../outcome/annotation.ts'
 import { sealContext } from '../../outcome/context.ts'
 import { FactSet } from '../../outcome/facts.ts'

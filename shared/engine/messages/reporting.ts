@@ -1,5 +1,5 @@
 import { pinnedDigest } from '../../image/pin.ts'
-import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits.ts'
+import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type FailedImage, type PolicyResult, truncate } from '../../policy/denial-message.ts'
 import { policyKey } from '../../policy/types.ts'
 import type { Finding } from '../evaluation.ts'

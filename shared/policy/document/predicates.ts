@@ -1,4 +1,4 @@
-import { MAX_PREDICATE_TYPES } from '../../limits.ts'
+import { MAX_PREDICATE_TYPES } from '../../limits/signature.ts'
 import { annotationOf } from './metadata.ts'
 import type { Faults, Path } from './shape.ts'
 

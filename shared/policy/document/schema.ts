@@ -1,4 +1,4 @@
-import { MAX_MATCH_CONDITIONS } from '../../limits.ts'
+import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { compileGlob } from '../glob.ts'
 import type { PolicyKind, ValidationAction } from '../types.ts'
 import { type AttestationFields, attestation } from './attestations.ts'

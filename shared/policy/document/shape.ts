@@ -1,4 +1,4 @@
-import { MAX_FAULTS } from '../../limits.ts'
+import { MAX_FAULTS } from '../../limits/review.ts'
 import type { PolicyFault } from '../types.ts'
 
 /** Keys and indices from the root of a document to a value. */

@@ -1,5 +1,6 @@
 import { Cache } from '../../cache.ts'
-import { MAX_CACHE_ENTRIES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits.ts'
+import { MAX_CACHE_ENTRIES } from '../../limits/cache.ts'
+import { MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
 import type { AttestationVerification } from '../types.ts'
 
 /** An isolate's cached attestation verdicts. Past `maxBytes` of payloads the oldest are evicted. */

@@ -1,5 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
-import { MAX_ATTESTED_REFERRERS, MAX_BLOB_BYTES } from '../../limits.ts'
+import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
+import { MAX_ATTESTED_REFERRERS } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/examine.ts'

@@ -1,10 +1,7 @@
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import {
-  FACT_TTL_MS,
-  MAX_BLOB_BYTES,
-  MAX_CACHED_CANDIDATES,
-  REJECTION_TTL_MS,
-} from '../../limits.ts'
+import { FACT_TTL_MS, REJECTION_TTL_MS } from '../../limits/cache.ts'
+import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
+import { MAX_CACHED_CANDIDATES } from '../../limits/signature.ts'
 import { repositoryOf } from '../../registry/session.ts'
 import type { Repository, ResolvedImage } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'

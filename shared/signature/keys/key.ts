@@ -1,6 +1,6 @@
 import { type Bytes, sha256, toHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { MAX_RSA_BITS, MAX_SIGNATURE_BYTES, MIN_RSA_BITS } from '../../limits.ts'
+import { MAX_RSA_BITS, MAX_SIGNATURE_BYTES, MIN_RSA_BITS } from '../../limits/signature.ts'
 import { ecdsaSignatureToRaw, positiveInteger, readDer, readOnly, TAG } from '../der.ts'
 import type { HashAlgorithm } from '../types.ts'
 

@@ -1,5 +1,5 @@
 import { AdmissionError } from '../../errors.ts'
-import { MAX_KMS_MESSAGE_BYTES } from '../../limits.ts'
+import { MAX_KMS_MESSAGE_BYTES } from '../../limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey, KmsVerification } from '../../ports.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { digestOf, importVerifyingKey, type Scheme, type VerifyingKey } from './key.ts'

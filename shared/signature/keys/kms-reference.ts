@@ -1,5 +1,5 @@
 import { AdmissionError } from '../../errors.ts'
-import { MAX_KMS_REFERENCE_CHARS } from '../../limits.ts'
+import { MAX_KMS_REFERENCE_CHARS } from '../../limits/kms.ts'
 import type { KmsKey, VaultKey } from '../../ports.ts'
 import { pathRefusal, schemeRefusal } from './kms-schemes.ts'
 

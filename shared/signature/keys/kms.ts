@@ -5,7 +5,7 @@ import {
   KMS_REFUSAL_TTL_MS,
   KMS_STALE_MS,
   KMS_STALE_RETRY_MS,
-} from '../../limits.ts'
+} from '../../limits/kms.ts'
 import type { KmsKey, KmsPort, VaultKey, VaultPort } from '../../ports.ts'
 import type { VerifyingKey } from './key.ts'
 import { checkKmsSettings, type KmsSettings, resolveKeyReference } from './kms-reference.ts'

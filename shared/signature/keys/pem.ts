@@ -1,6 +1,6 @@
 import { type Bytes, fromBase64 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { MAX_KEY_CHARS } from '../../limits.ts'
+import { MAX_KEY_CHARS } from '../../limits/signature.ts'
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g
 

@@ -1,6 +1,6 @@
 import { type Bytes, equal, fromBase64, fromHex } from '../../bytes.ts'
 import type { JsonValue } from '../../json.ts'
-import { MAX_BLOB_BYTES, MAX_PAYLOAD_BYTES } from '../../limits.ts'
+import { MAX_BLOB_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import { type FoundSignatures, type SignedContent, type Subject, storeOf } from '../content.ts'
 import { type Envelope, openEnvelope } from '../dsse.ts'

@@ -4,8 +4,8 @@ import {
   MAX_BLOB_BYTES,
   MAX_LAYER_ANNOTATION_BYTES,
   MAX_PAYLOAD_BYTES,
-  MAX_SIGNATURE_LAYERS,
-} from '../../limits.ts'
+} from '../../limits/registry.ts'
+import { MAX_SIGNATURE_LAYERS } from '../../limits/signature.ts'
 import type { Manifest, RegistrySession } from '../../registry/types.ts'
 import {
   type FoundSignatures,

@@ -4,7 +4,7 @@ import {
   MAX_SIGNATURE_ATTEMPTS,
   MAX_SIGNATURE_READS,
   SIGNATURE_BATCH,
-} from '../../limits.ts'
+} from '../../limits/signature.ts'
 import type { FoundSignature, FoundSignatures } from '../content.ts'
 import type { Candidate, CheckStep } from '../types.ts'
 import { isContentFault } from '../untrusted.ts'

@@ -1,5 +1,5 @@
 import { type Bytes, concat, fromUtf8, utf8 } from '../../bytes.ts'
-import { MAX_CBOR_DEPTH, MAX_CBOR_ITEMS } from '../../limits.ts'
+import { MAX_CBOR_DEPTH, MAX_CBOR_ITEMS } from '../../limits/signature.ts'
 import { malformed } from '../untrusted.ts'
 
 /** A CBOR value as COSE headers need it. Map keys are integers or strings, as COSE labels are. */

@@ -1,5 +1,9 @@
 import { type Bytes, concat } from '../../bytes.ts'
-import { MAX_CERTIFICATES, MAX_SIGNATURE_BYTES, MAX_TIMESTAMP_BYTES } from '../../limits.ts'
+import {
+  MAX_CERTIFICATES,
+  MAX_SIGNATURE_BYTES,
+  MAX_TIMESTAMP_BYTES,
+} from '../../limits/signature.ts'
 import { malformed } from '../untrusted.ts'
 import { parseCertificate } from '../x509/certificate.ts'
 import { readAttributes, TIMESTAMP_SIGNATURE } from './attributes.ts'

@@ -1,6 +1,6 @@
 import { fromHex, fromUtf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { MAX_IDENTITY_CHARS, MAX_TRUSTED_IDENTITIES } from '../../limits.ts'
+import { MAX_IDENTITY_CHARS, MAX_TRUSTED_IDENTITIES } from '../../limits/signature.ts'
 import { ATTRIBUTE_NAMES, type Name } from '../x509/name.ts'
 
 /** Required subject attributes by dotted OID, or any signer that chains to the trust store. */

@@ -1,5 +1,5 @@
 import { AdmissionError, unreachable } from '../../errors.ts'
-import { MAX_NOTARY_ATTEMPTS, MAX_NOTARY_ENVELOPE_BYTES } from '../../limits.ts'
+import { MAX_NOTARY_ATTEMPTS, MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import type { Layout, SignatureVerdict } from '../layouts/examine.ts'

@@ -1,7 +1,7 @@
 import type { Bytes } from '../../bytes.ts'
 import { toAdmissionError } from '../../errors.ts'
 import { decodeJson, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
-import { MAX_NOTARY_JSON_DEPTH, MAX_NOTARY_JSON_VALUES } from '../../limits.ts'
+import { MAX_NOTARY_JSON_DEPTH, MAX_NOTARY_JSON_VALUES } from '../../limits/signature.ts'
 import { malformed } from '../untrusted.ts'
 
 /** The JSON object in a part of a signature, which `what` names in messages. Throws `SIGNATURE_MALFORMED`. */

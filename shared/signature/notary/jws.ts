@@ -1,6 +1,10 @@
 import { type Bytes, fromBase64, fromBase64Url, utf8 } from '../../bytes.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
-import { MAX_CERTIFICATES, MAX_SIGNATURE_BYTES, MAX_TIMESTAMP_BYTES } from '../../limits.ts'
+import {
+  MAX_CERTIFICATES,
+  MAX_SIGNATURE_BYTES,
+  MAX_TIMESTAMP_BYTES,
+} from '../../limits/signature.ts'
 import { malformed } from '../untrusted.ts'
 import { parseCertificate } from '../x509/certificate.ts'
 import { readAttributes, TIMESTAMP_SIGNATURE } from './attributes.ts'

@@ -1,6 +1,7 @@
 import { type Bytes, concat, sha256, toBase64, toHex } from '../../bytes.ts'
 import { Cache } from '../../cache.ts'
 import { AdmissionError } from '../../errors.ts'
+import { REJECTION_TTL_MS } from '../../limits/cache.ts'
 import {
   CRL_TIMEOUT_MS,
   MAX_CRL_BYTES,
@@ -8,8 +9,7 @@ import {
   MAX_REVOCATION_TTL_MS,
   MAX_REVOCATION_URLS,
   OCSP_TIMEOUT_MS,
-  REJECTION_TTL_MS,
-} from '../../limits.ts'
+} from '../../limits/signature.ts'
 import type { FetchPort } from '../../ports.ts'
 import { type AddressPolicy, createAddressPolicy } from '../../registry/address.ts'
 import { type CallContext, createGuardedFetch, type GuardedFetch } from '../../registry/fetch.ts'

@@ -1,5 +1,5 @@
 import { type Bytes, equal } from '../../bytes.ts'
-import { MAX_CERTIFICATES } from '../../limits.ts'
+import { MAX_CERTIFICATES } from '../../limits/signature.ts'
 import { encodeDer, TAG } from '../der.ts'
 import { HASHES } from '../keys/key.ts'
 import { malformed } from '../untrusted.ts'

@@ -1,6 +1,6 @@
 import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { REVOCATION_SKEW_MS } from '../../limits.ts'
+import { REVOCATION_SKEW_MS } from '../../limits/signature.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { signatureAlgorithmOf } from '../x509/algorithm.ts'

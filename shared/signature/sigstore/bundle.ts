@@ -1,14 +1,14 @@
 import { type Bytes, fromBase64, toBase64, toHex } from '../../bytes.ts'
 import type { JsonValue } from '../../json.ts'
+import { MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import {
   MAX_CERTIFICATE_BYTES,
   MAX_CHAIN_CERTIFICATES,
   MAX_CHECKPOINT_CHARS,
   MAX_LOG_ENTRIES,
-  MAX_PAYLOAD_BYTES,
   MAX_PROOF_HASHES,
   MAX_TIMESTAMP_BYTES,
-} from '../../limits.ts'
+} from '../../limits/signature.ts'
 import { type Envelope, openEnvelope } from '../dsse.ts'
 import { SIGSTORE_HASHES } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'

@@ -1,7 +1,7 @@
 import { fromHex, toHex, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
-import { MAX_CHAIN_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '../../limits.ts'
+import { MAX_CHAIN_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '../../limits/signature.ts'
 import type { LayerEvidence } from '../content.ts'
 import { dig, malformed, readJson, readSignature } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'

@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { type Bytes, concat, equal, toHex } from '../../bytes.ts'
-import { MAX_CERTIFICATE_TIMESTAMPS } from '../../limits.ts'
+import { MAX_CERTIFICATE_TIMESTAMPS } from '../../limits/signature.ts'
 import { encodeDer, TAG } from '../der.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import { malformed } from '../untrusted.ts'

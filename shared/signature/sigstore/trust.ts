@@ -4,7 +4,7 @@ import {
   MAX_POLICY_CHAIN_CERTIFICATES,
   MAX_TSA_CERTIFICATES,
   MAX_TSA_INTERMEDIATES,
-} from '../../limits.ts'
+} from '../../limits/signature.ts'
 import { importVerifyingKey } from '../keys/key.ts'
 import { publicKeyFromPem } from '../keys/pem.ts'
 import type { SigstoreTrust } from '../types.ts'

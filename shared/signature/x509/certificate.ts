@@ -1,5 +1,5 @@
 import { type Bytes, equal } from '../../bytes.ts'
-import { MAX_CERTIFICATE_BYTES } from '../../limits.ts'
+import { MAX_CERTIFICATE_BYTES } from '../../limits/signature.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { type Extensions, parseExtensions } from './extensions.ts'

@@ -1,6 +1,6 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { MAX_CERTIFICATES, MAX_CHAIN_CHECKS } from '../../limits.ts'
+import { MAX_CERTIFICATES, MAX_CHAIN_CHECKS } from '../../limits/signature.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from '../keys/key.ts'
 import { signatureAlgorithmOf } from './algorithm.ts'
 import type { Certificate } from './certificate.ts'

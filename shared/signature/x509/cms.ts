@@ -1,5 +1,9 @@
 import { type Bytes, concat, equal } from '../../bytes.ts'
-import { MAX_CERTIFICATE_PARTS, MAX_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '../../limits.ts'
+import {
+  MAX_CERTIFICATE_PARTS,
+  MAX_CERTIFICATES,
+  MAX_TIMESTAMP_BYTES,
+} from '../../limits/signature.ts'
 import { type DerElement, TAG } from '../der.ts'
 import { digestOf } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'

@@ -1,5 +1,5 @@
 import type { Bytes } from '../../bytes.ts'
-import { MAX_CERTIFICATE_PARTS } from '../../limits.ts'
+import { MAX_CERTIFICATE_PARTS } from '../../limits/signature.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { parseName, printName } from './name.ts'

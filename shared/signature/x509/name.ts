@@ -1,5 +1,5 @@
 import { type Bytes, fromUtf8, toHex } from '../../bytes.ts'
-import { MAX_CERTIFICATE_PARTS } from '../../limits.ts'
+import { MAX_CERTIFICATE_PARTS } from '../../limits/signature.ts'
 import { type DerElement, TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { ascii, DerReader, dottedOid } from './reader.ts'

@@ -1,6 +1,6 @@
 import { fromBase64 } from '../../bytes.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import { MAX_TRUST_STORE_CHARS, MAX_TRUSTED_CERTIFICATES } from '../../limits.ts'
+import { MAX_TRUST_STORE_CHARS, MAX_TRUSTED_CERTIFICATES } from '../../limits/signature.ts'
 import { type Certificate, parseCertificate } from './certificate.ts'
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g

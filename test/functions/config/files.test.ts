@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { defaultConfig, readConfig } from '#functions/config/files.ts'
 import { loadPolicyFolder, readPolicyFiles } from '#functions/config/policy-files.ts'
 import { readText } from '#functions/disk/read.ts'
-import { MAX_POLICY_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BYTES } from '#shared/limits/documents.ts'
 
 let folder: string
 

@@ -4,7 +4,10 @@ import { compose } from '#functions/apps/compose.ts'
 import type { Transport } from '#functions/door/app.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { Platform } from '#functions/platform/ports.ts'
-import { MAX_POLICY_BUNDLE_BYTES, MAX_POLICY_BUNDLE_REFRESHES } from '#shared/limits.ts'
+import {
+  MAX_POLICY_BUNDLE_BYTES,
+  MAX_POLICY_BUNDLE_REFRESHES,
+} from '#shared/limits/policy-bundle.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { hashOf, pod, review } from '../../contract/review.ts'

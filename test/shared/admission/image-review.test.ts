@@ -9,7 +9,7 @@ import {
 import { admitted, denied } from '#shared/admission/response.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
-import { MAX_MESSAGE_CHARS, MAX_REVIEWED_IMAGES } from '#shared/limits.ts'
+import { MAX_MESSAGE_CHARS, MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
 
 const review = (spec: unknown, members: object = {}) => ({
   kind: 'ImageReview',

@@ -5,7 +5,7 @@ import { CallBudget } from '#shared/cluster/budget.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_CLUSTER_CALLS, NAMESPACE_TTL_MS } from '#shared/limits.ts'
+import { MAX_CLUSTER_CALLS, NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
 import {
   type ClusterFault,
   type LocalClusterApi,

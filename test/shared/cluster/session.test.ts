@@ -7,7 +7,7 @@ import { ContextSession } from '#shared/cluster/session.ts'
 import type { ContextPorts, HttpCall } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { JsonDouble, type JsonValue } from '#shared/json.ts'
-import { MAX_UNPACKED_BYTES } from '#shared/limits.ts'
+import { MAX_UNPACKED_BYTES } from '#shared/limits/cluster.ts'
 
 function session(ports: ContextPorts = {}): ContextSession {
   const now = () => Date.parse('2026-03-01T12:00:00.5Z')

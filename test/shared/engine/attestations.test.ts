@@ -10,7 +10,7 @@ import { attest, pushAttestationTag, signImage } from '#functions/local/publish/
 import type { Decision } from '#shared/admission/types.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { Engine } from '#shared/engine/types.ts'
-import { REJECTION_TTL_MS } from '#shared/limits.ts'
+import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
 import { SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { attestationTag } from '#shared/signature/layouts/cosign.ts'
 import { mintEnvelope } from '#test/fakes/notary.ts'

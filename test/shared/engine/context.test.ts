@@ -6,7 +6,7 @@ import type { ContextPorts } from '#shared/cluster/types.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { NAMESPACE_TTL_MS } from '#shared/limits.ts'
+import { NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
 import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
 import {
   admit,

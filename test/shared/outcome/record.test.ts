@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MAX_OUTCOMES_BYTES } from '#shared/limits.ts'
+import { MAX_OUTCOMES_BYTES } from '#shared/limits/seal.ts'
 import { formatOutcomes } from '#shared/outcome/record.ts'
 import type { OutcomeRecord } from '#shared/outcome/types.ts'
 

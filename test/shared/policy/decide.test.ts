@@ -5,7 +5,7 @@ import {
   MAX_CAUSE_CHARS,
   MAX_LISTED_FAULTS,
   MAX_MESSAGE_CHARS,
-} from '#shared/limits.ts'
+} from '#shared/limits/review.ts'
 import { decide, failsOpen } from '#shared/policy/decide.ts'
 import type { PolicyResult } from '#shared/policy/denial-message.ts'
 import type { ValidationAction } from '#shared/policy/types.ts'

@@ -8,7 +8,7 @@ import {
   pushManifest,
   pushReferrer,
 } from '#functions/local/publish/push.ts'
-import { MAX_MANIFEST_BYTES } from '#shared/limits.ts'
+import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
 import type { Descriptor } from '#shared/registry/types.ts'

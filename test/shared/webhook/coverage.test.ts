@@ -6,7 +6,7 @@ import { matchesConstraints } from '#shared/policy/match.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
 import { viewOf } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { companionPolicies } from '#shared/webhook/companion.ts'
+import { companionPolicies } from '#shared/webhook/companion/generate.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import type { Webhook, WebhookOptions, WebhookPhase } from '#shared/webhook/types.ts'
 import {

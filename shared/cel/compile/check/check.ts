@@ -1,4 +1,4 @@
-import { CEL_MAX_TYPE_SIZE } from '../../../limits.ts'
+import { CEL_MAX_TYPE_SIZE } from '../../../limits/cel.ts'
 import type {
   CallNode,
   FoldNode,

@@ -1,4 +1,4 @@
-import { CEL_MAX_TYPE_SIZE, CEL_MAX_TYPE_STEPS } from '../../../limits.ts'
+import { CEL_MAX_TYPE_SIZE, CEL_MAX_TYPE_STEPS } from '../../../limits/cel.ts'
 import { DYN, isDyn, paramOf, sameType, type Type, withParams } from '../type.ts'
 
 /** Thrown when types grow past their bounds: the expression is refused. Never leaves the compiler. */

@@ -1,4 +1,4 @@
-import { CEL_MAX_RECURSION } from '../../../limits.ts'
+import { CEL_MAX_RECURSION } from '../../../limits/cel.ts'
 import type { Issue } from '../../types.ts'
 import { issueAt, MAX_REPORTED_ISSUES } from '../issues.ts'
 import { type Token, type TokenKind, tokenize } from './lexer.ts'

@@ -1,4 +1,4 @@
-import { CEL_MAX_NODES } from '../../../limits.ts'
+import { CEL_MAX_NODES } from '../../../limits/cel.ts'
 import type { Node } from '../../ast.ts'
 import { type Builder, countNodes } from '../../tree.ts'
 

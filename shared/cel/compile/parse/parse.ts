@@ -1,4 +1,4 @@
-import { CEL_MAX_EXPRESSION_CHARS, CEL_MAX_NODES, CEL_MAX_RECURSION } from '../../../limits.ts'
+import { CEL_MAX_EXPRESSION_CHARS, CEL_MAX_NODES, CEL_MAX_RECURSION } from '../../../limits/cel.ts'
 import type { ConstNode, ListNode, MapNode, Node, StructNode } from '../../ast.ts'
 import { runeCount } from '../../code-points.ts'
 import { Builder, Places } from '../../tree.ts'

@@ -7,7 +7,7 @@ import { SinkQueue } from '#functions/door/events/queue.ts'
 import { createSinks } from '#functions/door/events/sinks.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { missingVariables, type Platform } from '#functions/platform/ports.ts'
-import { MAX_QUEUED_EVENTS, SINK_PAUSE_MS } from '#shared/limits.ts'
+import { MAX_QUEUED_EVENTS, SINK_PAUSE_MS } from '#shared/limits/events.ts'
 import { eventWith, type Received, startSink } from '#test/fakes/sink.ts'
 
 const NOW = Date.parse('2026-11-30T12:00:00Z')

@@ -6,7 +6,7 @@ import { createDevCertificates, type DevCertificates } from '#functions/local/tl
 import { createVault, type VaultOptions } from '#functions/platform/kms/vault.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_VAULT_ANSWER_BYTES } from '#shared/limits.ts'
+import { MAX_VAULT_ANSWER_BYTES } from '#shared/limits/kms.ts'
 import type { FetchPort, VaultKey } from '#shared/ports.ts'
 import { startVault, type VaultEmulator, type VaultFault } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'

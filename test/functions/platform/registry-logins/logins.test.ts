@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { LOGIN_REFUSAL_TTL_MS, LOGIN_SLACK_MS, MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits.ts'
+import {
+  LOGIN_REFUSAL_TTL_MS,
+  LOGIN_SLACK_MS,
+  MAX_REGISTRY_TOKEN_TTL_MS,
+} from '#shared/limits/registry.ts'
 import {
   ALL,
   AMAZON,

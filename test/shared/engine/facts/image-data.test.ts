@@ -2,7 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { pushMultiArchImage } from '#functions/local/publish/image.ts'
 import { type PushTarget, pushBlob, pushManifest } from '#functions/local/publish/push.ts'
 import type { Decision } from '#shared/admission/types.ts'
-import { MAX_SETTLE_ROUNDS } from '#shared/limits.ts'
+import { MAX_SETTLE_ROUNDS } from '#shared/limits/cel.ts'
 import {
   admit,
   callFor,

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { MAX_FAULTS, MAX_LISTED_FAULTS, MAX_POLICY_BYTES } from '#shared/limits.ts'
+import { MAX_POLICY_BYTES } from '#shared/limits/documents.ts'
+import { MAX_FAULTS, MAX_LISTED_FAULTS } from '#shared/limits/review.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { keyAttestor, listed, load, PEM, policyDocument, said } from '../documents.ts'
 

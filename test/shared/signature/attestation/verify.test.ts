@@ -12,7 +12,7 @@ import { attest, pushAttestationTag, signImage } from '#functions/local/publish/
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { FACT_TTL_MS, REJECTION_TTL_MS } from '#shared/limits.ts'
+import { FACT_TTL_MS, REJECTION_TTL_MS } from '#shared/limits/cache.ts'
 import { AttestationCache } from '#shared/signature/attestation/cache.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'

@@ -8,7 +8,7 @@ import {
   KMS_REFUSAL_TTL_MS,
   KMS_STALE_MS,
   KMS_STALE_RETRY_MS,
-} from '#shared/limits.ts'
+} from '#shared/limits/kms.ts'
 import type { VaultPort, VaultPublicKey, VaultVerification } from '#shared/ports.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys, type KmsKeysOptions } from '#shared/signature/keys/kms.ts'

@@ -12,7 +12,7 @@ import {
   KMS_REFUSAL_TTL_MS,
   KMS_STALE_MS,
   KMS_STALE_RETRY_MS,
-} from '#shared/limits.ts'
+} from '#shared/limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey } from '#shared/ports.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import type { SignatureAlgorithm } from '#shared/signature/keys/key.ts'

@@ -4,12 +4,8 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#functions/local/der.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import {
-  MAX_CRL_BYTES,
-  MAX_OCSP_BYTES,
-  MAX_REVOCATION_TTL_MS,
-  REJECTION_TTL_MS,
-} from '#shared/limits.ts'
+import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
+import { MAX_CRL_BYTES, MAX_OCSP_BYTES, MAX_REVOCATION_TTL_MS } from '#shared/limits/signature.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import type { CallContext } from '#shared/registry/fetch.ts'
 import { revocationLoader } from '#shared/signature/revocation/load.ts'

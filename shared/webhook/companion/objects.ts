@@ -1,5 +1,5 @@
-import type { LabelSelector } from '../policy/types.ts'
-import type { WebhookCondition, WebhookOptions, WebhookRule } from './types.ts'
+import type { LabelSelector } from '../../policy/types.ts'
+import type { WebhookCondition, WebhookOptions, WebhookRule } from '../types.ts'
 
 /** A ValidatingAdmissionPolicy. */
 export interface CompanionPolicy {

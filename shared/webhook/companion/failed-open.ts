@@ -1,9 +1,9 @@
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../outcome/annotation.ts'
-import { type CompanionBinding, type CompanionPolicy, withBinding } from './companion-objects.ts'
-import { failedOpenName, withStaticSuffix } from './names.ts'
-import { HAS_CONTROLLER } from './owned.ts'
-import { mainResources } from './rules.ts'
-import type { Webhook, WebhookOptions, WebhookRule } from './types.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../outcome/annotation.ts'
+import { failedOpenName, withStaticSuffix } from '../names.ts'
+import { HAS_CONTROLLER } from '../owned.ts'
+import { mainResources } from '../rules.ts'
+import type { Webhook, WebhookOptions, WebhookRule } from '../types.ts'
+import { type CompanionBinding, type CompanionPolicy, withBinding } from './objects.ts'
 
 const SEAL = `object.metadata.?annotations[?'${SEAL_ANNOTATION}']`
 

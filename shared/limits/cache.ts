@@ -1,0 +1,8 @@
+/** A verified fact in an isolate's memory, milliseconds. */
+export const FACT_TTL_MS = 300_000
+
+/** A rejected one, milliseconds: a missing signature may be pushed a moment later. */
+export const REJECTION_TTL_MS = 10_000
+
+/** Entries of one isolate's cache. */
+export const MAX_CACHE_ENTRIES = 2000

@@ -1,0 +1,41 @@
+import { KIB, MIB } from './units.ts'
+
+/** Images, and reasons, of one decision that its log line holds: log services cut or refuse a line past 256 KiB. */
+export const MAX_RECORDED = 50
+
+/** One text in a log line, characters. */
+export const MAX_RECORDED_CHARS = 1024
+
+/** Audit annotations of one policy that an event holds: each with `MAX_RECORDED_CHARS`, so that all of it stays below 256 KiB. */
+export const MAX_EVENT_PROPERTIES = 20
+
+/**
+ * Events queued for one sink, about a kilobyte each: a sink that is down must not fill the
+ * function's memory.
+ */
+export const MAX_QUEUED_EVENTS = 1000
+
+/** Events of one delivery, unless the config says otherwise. */
+export const DEFAULT_EVENT_BATCH = 100
+
+/** `countersign report`: one line of a log, bytes: an event of the largest size inside the JSON of somebody's log shipper. */
+export const REPORT_MAX_LINE_BYTES = 2 * MIB
+
+/** `countersign report`: results of one report, about three kilobytes each in memory. */
+export const MAX_REPORT_RESULTS = 200_000
+
+/** Entries of one PutEvents call, and their bytes: EventBridge's own bounds. */
+export const EVENTBRIDGE_MAX_ENTRIES = 10
+export const EVENTBRIDGE_MAX_BYTES = 256 * KIB
+
+/** One delivery to a sink without an answer, milliseconds. */
+export const SINK_TIMEOUT_MS = 5000
+
+/** A sink is left alone this long after a delivery failed, milliseconds: the next request must not wait for it again. */
+export const SINK_PAUSE_MS = 10_000
+
+/** The answer of a sink that is read, bytes: PutEvents says which entries it took. */
+export const MAX_SINK_ANSWER_BYTES = 64 * KIB
+
+/** How long an answer that is ready is held for sinks on Lambda, where nothing runs after it, milliseconds. */
+export const EVENT_HOLD_MS = 200

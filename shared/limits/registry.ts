@@ -1,0 +1,103 @@
+import { KIB, MIB } from './units.ts'
+
+/**
+ * All bodies that registries may send for one review, bytes: they are kept until it is answered, and whoever creates a Pod chooses the
+ * registries. An ordinary image with its signatures takes 20 KiB.
+ */
+export const MAX_SESSION_BYTES = 16 * MIB
+
+/** Manifest, bytes: the registry API's own recommendation and notation's limit. */
+export const MAX_MANIFEST_BYTES = 4 * MIB
+
+/** Nesting of a manifest, levels: the specification needs six; readers of it may recurse. */
+export const MAX_MANIFEST_DEPTH = 64
+
+/** Values in one JSON document from a registry, however long it is. */
+export const MAX_DOCUMENT_VALUES = 100_000
+
+/**
+ * Values allowed in such a document however short it is: more than an ordinary manifest or config
+ * has.
+ */
+export const MIN_DOCUMENT_VALUES = 1000
+
+/**
+ * Bytes of such a document required per further value; real ones have thirty or more. A parsed
+ * value takes about sixty bytes, so four megabytes of `{},{},…` would take eighty.
+ */
+export const DOCUMENT_BYTES_PER_VALUE = 16
+
+/** Config blob or bundle, bytes. */
+export const MAX_BLOB_BYTES = 8 * MIB
+
+/** Signed payload of a cosign layer, bytes: real ones are under 1 KiB. */
+export const MAX_PAYLOAD_BYTES = MIB
+
+/** One layer annotation, bytes. */
+export const MAX_LAYER_ANNOTATION_BYTES = 64 * KIB
+
+/** Token response of a registry's authorization service, bytes. */
+export const MAX_TOKEN_BYTES = 64 * KIB
+
+/** Error body of a registry that is read for its message, bytes. */
+export const MAX_ERROR_BYTES = 8 * KIB
+
+/** Redirects followed for one registry request. */
+export const MAX_REDIRECTS = 5
+
+/** Requests of one review that are under way at once: Workers allows six connections. */
+export const MAX_CONCURRENT_CALLS = 6
+
+/** One registry request without an answer, milliseconds. */
+export const REGISTRY_CALL_TIMEOUT_MS = 5000
+
+/**
+ * A host is marked silent after this long without an answer, milliseconds: registries answer in
+ * tenths of a second, and a deadline may end a call early.
+ */
+export const SILENT_AFTER_MS = 1000
+
+/**
+ * How long calls to a silent host fail at once, milliseconds: the webhooks of one request follow
+ * each other faster than that.
+ */
+export const SILENCE_MS = 5000
+
+/** Silent hosts that one seal names: more registries than the images of any object are from. */
+export const MAX_SILENT_HOSTS = 20
+
+/** Tries of one registry or KMS call, the first included; only throttling and 5xx are tried again. */
+export const MAX_TRIES = 2
+
+/** Longest random wait before a registry call is tried again, milliseconds: spreads the isolates that failed together. */
+export const REGISTRY_RETRY_DELAY_MS = 200
+
+/** A registry token without `expires_in`, milliseconds (the token specification's default). */
+export const REGISTRY_TOKEN_TTL_MS = 60_000
+
+/** Registry tokens kept between reviews: those of attackers' registries may be as long as `MAX_TOKEN_BYTES`. */
+export const MAX_KEPT_TOKENS = 200
+
+/** A registry token is given up this long before it ends, milliseconds: it has to last for the requests it was fetched for. */
+export const REGISTRY_TOKEN_SLACK_MS = 10_000
+
+/** No registry token is kept longer, milliseconds, whatever `expires_in` says: a revoked login should not live on. */
+export const MAX_REGISTRY_TOKEN_TTL_MS = 3_600_000
+
+/** A login that a cloud provider gave out is renewed this long before it ends, milliseconds: tokens are then asked for with it. */
+export const LOGIN_SLACK_MS = 60_000
+
+/** A provider that refused a login is left alone this long, milliseconds: short, so that a grant takes effect soon. */
+export const LOGIN_REFUSAL_TTL_MS = 10_000
+
+/**
+ * Lifetime of a Google service account's JWT assertion, milliseconds: Google allows an hour, and
+ * seconds would do.
+ */
+export const GOOGLE_ASSERTION_TTL_MS = 300_000
+
+/**
+ * Lifetime of an Azure Container Registry refresh token, milliseconds: three hours, which the
+ * response does not state.
+ */
+export const AZURE_REFRESH_TOKEN_TTL_MS = 10_800_000

@@ -1,0 +1,71 @@
+import { KIB, MIB } from './units.ts'
+
+/** Review body on Lambda, bytes: a 6 MB event divided by the 1.21 that JSON escaping adds, rounded down. */
+export const LAMBDA_MAX_BODY_BYTES = 5_000_000
+
+/** Review body elsewhere, bytes: what controller-runtime accepts. */
+export const MAX_BODY_BYTES = 7 * MIB
+
+/** Least that a cluster's own body limit may be, bytes: a plain Pod takes some kilobytes. */
+export const MIN_CLUSTER_BODY_BYTES = 64 * KIB
+
+/** Most reviews of one cluster at once that its limit may allow in one isolate: memory is shared with every other cluster. */
+export const MAX_CONCURRENT_REVIEWS = 1000
+
+/** Client certificates of one cluster: an API server has a handful, and two each while they are renewed. */
+export const MAX_CLIENT_CERTIFICATES = 20
+
+/** How long an API server may keep an answer to an ImageReview, seconds: its own maximum. */
+export const MAX_IMAGE_REVIEW_TTL_SECONDS = 1800
+
+/** Webhook `?timeout=`, seconds: the API server's own default and maximum. */
+export const DEFAULT_TIMEOUT_SECONDS = 10
+export const MAX_TIMEOUT_SECONDS = 30
+
+/** Kept back from the deadline to send the answer, milliseconds. */
+export const DEADLINE_RESERVE_MS = 300
+
+/** The part of the reserve in which aborted work may still report its result, milliseconds. */
+export const DEADLINE_GRACE_MS = 100
+
+/** The API server rounds `?timeout=` up to a whole second, so up to this much of it may not exist. Milliseconds. */
+export const TIMEOUT_ROUNDING_MS = 1000
+
+/** A deadline is never shorter than this: enough to answer from the seal or to say why not. Milliseconds. */
+export const MIN_DEADLINE_MS = 150
+
+/** uid, names, group, version, kind or resource of a review, characters: Kubernetes itself stops at 253. */
+export const MAX_IDENTIFIER_CHARS = 1024
+
+/** Faults of one review that are kept: a hostile body could have a million. */
+export const MAX_FAULTS = 1000
+
+/** Faults of one document that are spelled out in a message; the rest are counted. */
+export const MAX_LISTED_FAULTS = 20
+
+/** A warning where not all fit, characters: the API server cuts longer ones once 4,096 are used. */
+export const MAX_WARNING_CHARS = 256
+
+/** All warnings of one answer, characters. */
+export const MAX_WARNINGS_CHARS = 4096
+
+/** A denial message, characters: long enough for every failing policy, short enough for a terminal. */
+export const MAX_MESSAGE_CHARS = 16 * KIB
+
+/** The message of one cause of a denial, characters: the whole of it is in the denial message. */
+export const MAX_CAUSE_CHARS = 2 * KIB
+
+/** An audit annotation value, characters: the API server's own limit for `auditAnnotations` of a policy. */
+export const MAX_AUDIT_VALUE_CHARS = 10 * KIB
+
+/** Bytes that all `copy` operations of one JSON patch may add: the API server's own default. */
+export const MAX_PATCH_COPY_BYTES = 3 * MIB
+
+/** Images of one object. A Pod with more is refused: each image costs several outside calls. */
+export const MAX_IMAGES = 1000
+
+/** Images of one ImageReview: each stands in all three lists of the Pod that it is decided as. */
+export const MAX_REVIEWED_IMAGES = Math.floor(MAX_IMAGES / 3)
+
+/** An image reference, characters (registry host 255 + repository 255 + tag 128 + digest 71 and separators). */
+export const MAX_REFERENCE_CHARS = 800

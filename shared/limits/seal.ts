@@ -1,0 +1,25 @@
+import { KIB } from './units.ts'
+
+/** A seal lives this long by default, milliseconds: both phases of one API request take less than a minute. */
+export const SEAL_TTL_MS = 120_000
+
+/** No seal lives longer, milliseconds, whatever the config says. */
+export const MAX_SEAL_TTL_MS = 300_000
+
+/** Clock difference between two isolates, milliseconds. */
+export const SEAL_SKEW_MS = 5000
+
+/** Body of a seal before base64url, bytes. */
+export const MAX_SEAL_BYTES = 32 * KIB
+
+/** A secret that seals are made with, bytes: as many as the MAC has. */
+export const MIN_SECRET_BYTES = 32
+
+/** The seal annotation, characters: longer ones are not even decoded. */
+export const MAX_SEAL_CHARS = 48 * KIB
+
+/** All annotations of one object, bytes: the API server's own limit (TotalAnnotationSizeLimitB). */
+export const MAX_ANNOTATIONS_BYTES = 256 * KIB
+
+/** The readable outcomes record, bytes: what fits beside a seal and other people's annotations. */
+export const MAX_OUTCOMES_BYTES = 64 * KIB
