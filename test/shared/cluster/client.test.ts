@@ -238,20 +238,21 @@ describe('what goes wrong is never an answer', () => {
     expect(await waiting).toMatch(/^DEADLINE_EXCEEDED /)
   })
 
+  // Their own namespace: a request that a test above gave up on may reach the server only now.
   test('a certificate of another authority', async () => {
     const { ca } = await createDevCertificates({ hosts: ['127.0.0.1'] })
-    expect(await fault((await session({ ca })).namespace('shop'))).toMatch(
-      /^CLUSTER_UNAVAILABLE GET server\/api\/v1\/namespaces\/shop: connection failed \([A-Z_]+\)$/,
+    expect(await fault((await session({ ca })).namespace('untrusted'))).toMatch(
+      /^CLUSTER_UNAVAILABLE GET server\/api\/v1\/namespaces\/untrusted: connection failed \([A-Z_]+\)$/,
     )
-    expect(api.requests).toEqual([])
+    expect(JSON.stringify(api.requests)).not.toContain('untrusted')
   })
 
   test('a certificate of another host', async () => {
     const server = api.url.replace('127.0.0.1', '127.0.0.2')
-    expect(await fault((await session({ server })).namespace('shop'))).toMatch(
+    expect(await fault((await session({ server })).namespace('untrusted'))).toMatch(
       /^CLUSTER_UNAVAILABLE /,
     )
-    expect(api.requests).toEqual([])
+    expect(JSON.stringify(api.requests)).not.toContain('untrusted')
   })
 
   test('another token, and one that no header takes, which is in no message', async () => {
