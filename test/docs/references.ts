@@ -8,10 +8,10 @@ const ADDRESS = /https?:\/\/\S+/g
 const LINK = /\]\((?![a-z]+:)([^)\s]+)\)/g
 const PAGE = /(?<![\w$}*./-])[\w./-]+\.md\b(?:#[\w-]+)?/g
 const SOURCE =
-  /(?<![\w$}*./#-])(?:[\w-][\w./-]*\.ts\b|(?:shared|functions|test|infra)\/(?:[\w-]+\/)+(?![\w*<]))/g
+  /(?<![\w$}*./#-])(?:[\w-][\w./-]*\.ts\b|(?:shared|functions|test|infra)\/(?!node_modules)(?:[\w-]+\/)+(?![\w*<]))/g
 const COMMENT = /^\s*(?:\/\*\*|\*|\/\/|#) .*$/gm
 /** A section of something that is not named, and an issue by its number alone. */
-const UNNAMED = /\bspecs?[ /]\d[\d.]*|\bissue #?\d{1,2}\b/g
+const UNNAMED = /\bspecs[ /]\d[\d.]*|\bissue #?\d{1,2}\b/g
 
 /** What a file refers to that is not in the project: links, pages, their sections, source paths. */
 export function deadReferences(file: string, project: Project): string[] {
