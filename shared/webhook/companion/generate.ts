@@ -51,7 +51,7 @@ export async function companionPolicies(
   const notes: WebhookNote[] = []
   const path = 'companion policies'
   if (updates.length === 0) {
-    const message = `nothing has to keep users from annotationGuard ${SEAL_ANNOTATION} and ${OUTCOMES_ANNOTATION}: the mutate phase is called for updates of all that its policies are about, and replaces both`
+    const message = `nothing has to keep users from writing ${SEAL_ANNOTATION} and ${OUTCOMES_ANNOTATION}: the mutate phase is called for updates of all that its policies are about, and replaces both`
     notes.push({ path, message })
   }
   if (webhooks.some(mayLeaveOutUpdates)) {

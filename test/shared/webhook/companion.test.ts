@@ -449,7 +449,7 @@ describe('a policy that keeps users from writing our annotations', () => {
       const { objects, notes } = await companion(row.documents)
       expect(objects).toEqual([])
       expect(notes.map(({ message }) => message)).toEqual([
-        expect.stringMatching(/the mutate phase is called for updates of all/),
+        'nothing has to keep users from writing countersign.dev/seal and kyverno.io/image-verification-outcomes: the mutate phase is called for updates of all that its policies are about, and replaces both',
         expect.stringMatching(/no mutating webhook fails open/),
       ])
     },
