@@ -3,10 +3,10 @@ import path from 'node:path'
 import type { BundleName } from '#functions/cli/build/functions.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { startLambda } from '#test/contract/runtimes/lambda.ts'
+import { node24 } from '#test/contract/runtimes/node24.ts'
+import { startWorker } from '#test/contract/runtimes/workerd.ts'
 import type { Surroundings } from '#test/fakes/runtime.ts'
-import { startLambda } from '#test/lambda.ts'
-import { node24 } from '#test/node24.ts'
-import { startWorker } from '#test/workerd.ts'
 import { startRelay } from './relay.ts'
 
 /** Where bundles are deployed. Whatever they ask of other hosts is answered by the `fetch` of their surroundings. */

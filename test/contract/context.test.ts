@@ -10,11 +10,11 @@ import { nodeHash } from '#functions/platform/hash-node.ts'
 import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
-import { startLambda } from '../lambda.ts'
-import { node24 } from '../node24.ts'
 import { POD_RULE, policyDocument } from '../shared/policy/documents.ts'
 import { deploymentOf, ENV, type Served, serve } from './deploy.ts'
 import { pod, review } from './review.ts'
+import { startLambda } from './runtimes/lambda.ts'
+import { node24 } from './runtimes/node24.ts'
 import { opened, saidIn, TARGETS, validate, validateUrl } from './targets.ts'
 
 const IMAGE = `registry.example/app@sha256:${'a'.repeat(64)}`

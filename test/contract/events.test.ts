@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type Received, startSink } from '#test/fakes/sink.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
-import { startLambda } from '../lambda.ts'
-import { startWorker } from '../workerd.ts'
 import { deploymentOf, ENV, type Served, serve, TOKEN } from './deploy.ts'
 import { pod, review } from './review.ts'
+import { startLambda } from './runtimes/lambda.ts'
+import { startWorker } from './runtimes/workerd.ts'
 
 const NO_LATEST = policyDocument(
   {

@@ -14,10 +14,10 @@ import {
   newKey,
   type SigningOptions,
 } from '../functions/policy-bundle/setup.ts'
-import { startLambda } from '../lambda.ts'
-import { startWorker } from '../workerd.ts'
 import { ENV, type Served, serve, TOKEN } from './deploy.ts'
 import { pod, review } from './review.ts'
+import { startLambda } from './runtimes/lambda.ts'
+import { startWorker } from './runtimes/workerd.ts'
 import { saidIn, TARGETS, type Target } from './targets.ts'
 
 const PLACE = '/policies/prod.json'

@@ -9,11 +9,11 @@ import { createDevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { LAMBDA_MAX_BODY_BYTES, MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { type FrontDoor, startLambda } from '../lambda.ts'
-import { node24 } from '../node24.ts'
-import { startWorker } from '../workerd.ts'
 import { ENV, type Served, TOKEN } from './deploy.ts'
 import { review } from './review.ts'
+import { type FrontDoor, startLambda } from './runtimes/lambda.ts'
+import { node24 } from './runtimes/node24.ts'
+import { startWorker } from './runtimes/workerd.ts'
 
 /** An answer as it came over the wire. */
 export interface Answer {

@@ -8,7 +8,9 @@ const CONFIG = 'infra/cloudflare'
 
 test('the Worker runs with what the tests run it with, behind its own domain only, and logs no addresses', async () => {
   const [config, runner] = await Promise.all(
-    [`${CONFIG}/wrangler.jsonc`, 'test/workerd.ts'].map((file) => readFile(ROOT + file, 'utf8')),
+    [`${CONFIG}/wrangler.jsonc`, 'test/contract/runtimes/workerd.ts'].map((file) =>
+      readFile(ROOT + file, 'utf8'),
+    ),
   )
   const { compatibilityDate } = /compatibilityDate: '(?<compatibilityDate>[^']+)'/.exec(runner!)!
     .groups!

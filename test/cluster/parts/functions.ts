@@ -5,7 +5,7 @@ import { createServer } from 'node:https'
 import path from 'node:path'
 import { bodyOf, closeServer, listenLocally } from '#functions/local/loopback.ts'
 import type { DevCertificates } from '#functions/local/tls.ts'
-import { type Lambda, startLambda } from '#test/lambda.ts'
+import { type Lambda, startLambda } from '#test/contract/runtimes/lambda.ts'
 import type { KubeObject } from './objects.ts'
 import { AWS_ENV, type Workspace } from './workspace.ts'
 

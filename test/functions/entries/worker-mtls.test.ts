@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { bundleFunctions } from '#functions/cli/build/functions.ts'
 import { parseConfig } from '#functions/config/parse.ts'
 import { hashOf, review } from '#test/contract/review.ts'
-import { startWorker } from '#test/workerd.ts'
+import { startWorker } from '#test/contract/runtimes/workerd.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const FINGERPRINT = 'a1'.repeat(32)
