@@ -5,7 +5,7 @@ import { expect } from 'vitest'
 import type { KmsEmulator } from '#functions/local/kms/server.ts'
 import { kmsSigner, localSigner, type Signer } from '#functions/local/publish/signer.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
-import { hashOf } from '#test/contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { countersign } from '#test/functions/cli/harness.ts'
 
 /** A project in a folder, ready to be built. */

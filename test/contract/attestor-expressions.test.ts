@@ -10,10 +10,10 @@ import { LocalSigstore, SUBJECT } from '#functions/local/sigstore/authority.ts'
 import { mintSigner } from '#test/fakes/fulcio.ts'
 import { mintEnvelope } from '#test/fakes/notary.ts'
 import { mint, mintIntermediate, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
+import { pod } from '#test/fakes/review.ts'
 import { ISSUER, SIGNED_AT } from '#test/fakes/sigstore.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { deploymentOf, MUST_BE_SIGNED, type Served, serve } from './deploy.ts'
-import { pod } from './review.ts'
 import { opened, TARGETS, validate } from './targets.ts'
 
 // The functions go by the clock of their runtime.

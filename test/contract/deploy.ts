@@ -5,8 +5,8 @@ import { type BundleName, bundleFunctions } from '#functions/cli/build/functions
 import { parseConfig } from '#functions/config/parse.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { load } from '#test/shared/policy/documents.ts'
-import { hashOf } from './review.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
 /** What the functions find in their environment. The local KMS takes any credentials. */

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { pod, review } from '#test/fakes/review.ts'
 import { type Received, startSink } from '#test/fakes/sink.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { deploymentOf, ENV, type Served, serve, TOKEN } from './deploy.ts'
-import { pod, review } from './review.ts'
 import { startLambda } from './runtimes/lambda.ts'
 import { startWorker } from './runtimes/workerd.ts'
 

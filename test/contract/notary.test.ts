@@ -16,11 +16,11 @@ import {
   mintRoot,
   pemOf,
 } from '#test/fakes/pki.ts'
+import { pod } from '#test/fakes/review.ts'
 import { mintCrl, mintOcsp, mintResponder } from '#test/fakes/revocation.ts'
 import { mintToken, mintTsa } from '#test/fakes/tsa.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { deploymentOf, MUST_BE_SIGNED, type Served, serve } from './deploy.ts'
-import { pod } from './review.ts'
 import { opened, TARGETS, validate } from './targets.ts'
 
 // The functions go by the clock of their runtime.

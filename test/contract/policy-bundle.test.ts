@@ -6,6 +6,7 @@ import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
+import { pod, review } from '#test/fakes/review.ts'
 import {
   bundleOf,
   configWith,
@@ -15,7 +16,6 @@ import {
   type SigningOptions,
 } from '../functions/policy-bundle/setup.ts'
 import { ENV, type Served, serve, TOKEN } from './deploy.ts'
-import { pod, review } from './review.ts'
 import { startLambda } from './runtimes/lambda.ts'
 import { startWorker } from './runtimes/workerd.ts'
 import { saidIn, TARGETS, type Target } from './targets.ts'

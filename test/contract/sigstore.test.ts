@@ -8,10 +8,10 @@ import { type LocalRegistry, startRegistry } from '#functions/local/registry/ser
 import { LocalSigstore, SUBJECT } from '#functions/local/sigstore/authority.ts'
 import { mintSigner } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
+import { pod } from '#test/fakes/review.ts'
 import { ISSUER, SIGNED_AT } from '#test/fakes/sigstore.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { deploymentOf, MUST_BE_SIGNED, type Served, serve } from './deploy.ts'
-import { pod } from './review.ts'
 import { opened, TARGETS, validate } from './targets.ts'
 
 // The functions go by the clock of their runtime; only certificates of one's own are judged by it here.

@@ -7,10 +7,10 @@ import { attest, signImage } from '#functions/local/publish/sign.ts'
 import { kmsSigner, localSigner, type Signer } from '#functions/local/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import type { VaultEmulator } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
 import { type Served, serve, TOKEN } from './deploy.ts'
-import { hashOf } from './review.ts'
 
 export const BEARER = 'bearer-of-the-cluster'
 

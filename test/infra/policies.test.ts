@@ -8,6 +8,7 @@ import { evaluate, matchConditions } from '#shared/policy/evaluate.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
 import { viewOf } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { sampleRequest } from '#test/fakes/review.ts'
 
 const FOLDER = new URL('../../infra/policies/', import.meta.url)
 const DIGEST = `sha256:${'a'.repeat(64)}`
@@ -29,19 +30,7 @@ async function preparedOf(
 }
 
 function podRequest(image: string, changes: Partial<AdmissionRequest> = {}): AdmissionRequest {
-  return {
-    uid: 'u',
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
-    name: 'web',
-    namespace: 'shop',
-    operation: 'CREATE',
-    userInfo: {},
-    object: podOf(image),
-    oldObject: null,
-    options: null,
-    ...changes,
-  }
+  return sampleRequest({ object: podOf(image), ...changes })
 }
 
 function podOf(image: string, metadata: JsonObject = {}): JsonObject {

@@ -10,7 +10,7 @@ import type { Platform } from '#functions/platform/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { hashOf, pod, review } from '#test/contract/review.ts'
+import { hashOf, pod, review } from '#test/fakes/review.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const SEAL = Buffer.alloc(32, 7).toString('base64')

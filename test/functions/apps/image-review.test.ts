@@ -12,7 +12,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { hashOf } from '#test/contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { createWorld, NO_KMS, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 /** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import * as der from '#functions/local/der.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
-import { hashOf } from '../../contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { type CertificateOptions, extension, mint, mintRoot, pemOf } from '../../fakes/pki.ts'
 import { appOf, countersign } from './harness.ts'
 

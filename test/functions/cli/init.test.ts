@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { run } from '#functions/cli/program.ts'
-import { hashOf } from '../../contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { countersign, recorder } from './harness.ts'
 
 let folder: string

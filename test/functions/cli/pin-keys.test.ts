@@ -10,8 +10,8 @@ import { createAwsKms } from '#functions/platform/kms/aws.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { KmsPort } from '#shared/ports.ts'
+import { pod, review } from '#test/fakes/review.ts'
 import { ENV, TOKEN } from '../../contract/deploy.ts'
-import { pod, review } from '../../contract/review.ts'
 import { createWorld, type World } from '../../contract/world.ts'
 
 const NOW = Date.parse('2027-01-01T00:00:00Z')

@@ -21,7 +21,7 @@ import { readConfig } from '#functions/config/files.ts'
 import { createApp } from '#functions/door/app.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted } from '#shared/admission/response.ts'
-import { review } from '../../contract/review.ts'
+import { review } from '#test/fakes/review.ts'
 import { countersign } from './harness.ts'
 
 const OLD = 'a'.repeat(64)

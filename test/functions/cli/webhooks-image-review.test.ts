@@ -8,7 +8,7 @@ import { startNodeServer } from '#functions/entries/node.ts'
 import { createApiServer } from '#functions/local/apiserver/server.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import { reviewPluginFaults } from '#shared/webhook/review-plugin.ts'
-import { hashOf } from '#test/contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { policyDocument } from '#test/shared/webhook/policies.ts'
 import { appOf, countersign } from './harness.ts'
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#functions/config/parse.ts'
 import { missingVariables } from '#functions/platform/ports.ts'
 import type { AdmissionError } from '#shared/errors.ts'
-import { hashOf } from '#test/contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { keyAttestor, load, policyDocument, said } from '#test/shared/policy/documents.ts'
 
 const vault = { address: 'https://vault.test:8200', tokenEnv: 'VAULT_TOKEN' }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#functions/config/parse.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { hashOf } from '#test/contract/review.ts'
+import { hashOf } from '#test/fakes/review.ts'
 
 const parsed = (policyBundle: object, members: object = {}) =>
   parseConfig({

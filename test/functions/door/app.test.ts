@@ -9,7 +9,7 @@ import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { hashOf, review, UID } from '#test/contract/review.ts'
+import { hashOf, review, UID } from '#test/fakes/review.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const OTHER_TOKEN = 'other2other2other2other2other222'

@@ -6,7 +6,7 @@ import { type HttpEvent, toLambdaHandler } from '#functions/entries/lambda/handl
 import { type NodeServer, startNodeServer } from '#functions/entries/node.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted } from '#shared/admission/response.ts'
-import { hashOf, review } from '#test/contract/review.ts'
+import { hashOf, review } from '#test/fakes/review.ts'
 
 const A = 'a'.repeat(32)
 const B = 'b'.repeat(32)

@@ -25,8 +25,8 @@ import type { EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Reviewed } from '#shared/report/event.ts'
-import { hashOf, review } from '#test/contract/review.ts'
 import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { hashOf, review } from '#test/fakes/review.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const NOW = Date.parse('2026-06-01T00:00:00Z')

@@ -7,8 +7,8 @@ import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { MatchConstraints } from '#shared/policy/types.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { keyAttestor, POD_RULE } from '#test/shared/policy/documents.ts'
-import { hashOf } from '../../contract/review.ts'
 import { configWith, deploymentOf, forbids, ISSUED, NOW, newKey, TOKEN } from './setup.ts'
 
 const KEY = newKey()

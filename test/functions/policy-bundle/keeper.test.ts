@@ -10,7 +10,7 @@ import {
 } from '#shared/limits/policy-bundle.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
-import { hashOf, pod, review } from '../../contract/review.ts'
+import { hashOf, pod, review } from '#test/fakes/review.ts'
 import {
   bundleOf,
   configWith,

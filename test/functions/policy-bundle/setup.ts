@@ -7,8 +7,8 @@ import type { Deployment } from '#functions/deployment/deployment.ts'
 import { localSigner } from '#functions/local/publish/signer.ts'
 import { type Bytes, fromUtf8, toBase64, utf8 } from '#shared/bytes.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { load, policyDocument } from '#test/shared/policy/documents.ts'
-import { hashOf } from '../../contract/review.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
 export const SEAL = Buffer.alloc(32, 7).toString('base64')

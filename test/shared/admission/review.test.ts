@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import { copyJson, type JsonValue, parseJson } from '#shared/json.ts'
+import { review as sampleReview, UID } from '#test/fakes/review.ts'
 
 const POD = {
   apiVersion: 'v1',
@@ -15,28 +16,11 @@ const POD = {
 function review(changes: { [key: string]: JsonValue | undefined } = {}): {
   [key: string]: JsonValue
 } {
-  const request: { [key: string]: JsonValue | undefined } = {
-    uid: '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10',
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
-    requestKind: { group: '', version: 'v1', kind: 'Pod' },
-    requestResource: { group: '', version: 'v1', resource: 'pods' },
-    name: 'web',
-    namespace: 'shop',
-    operation: 'CREATE',
-    userInfo: { username: 'jane', groups: ['dev'], extra: { scopes: ['a', 'b'] } },
-    object: POD,
-    oldObject: null,
-    dryRun: false,
-    options: { kind: 'CreateOptions', apiVersion: 'meta.k8s.io/v1' },
-    ...changes,
-  }
+  const userInfo = { username: 'jane', groups: ['dev'], extra: { scopes: ['a', 'b'] } }
+  const sample = sampleReview({ userInfo, object: POD, ...changes })
+  const request = sample.request as typeof changes
   for (const key of Object.keys(request)) if (request[key] === undefined) delete request[key]
-  return {
-    kind: 'AdmissionReview',
-    apiVersion: 'admission.k8s.io/v1',
-    request: request as { [key: string]: JsonValue },
-  }
+  return sample as { [key: string]: JsonValue }
 }
 
 function faultsOf(value: JsonValue): readonly Fault[] {
@@ -52,7 +36,7 @@ function faultsOf(value: JsonValue): readonly Fault[] {
 describe('parseReview', () => {
   test('gives the request of a CREATE', () => {
     expect(parseReview(review())).toEqual({
-      uid: '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10',
+      uid: UID,
       kind: { group: '', version: 'v1', kind: 'Pod' },
       resource: { group: '', version: 'v1', resource: 'pods' },
       requestKind: { group: '', version: 'v1', kind: 'Pod' },
@@ -104,7 +88,7 @@ describe('parseReview', () => {
     { name: 'an object without metadata is one', changes: { object: { kind: 'Eviction' } } },
     { name: 'annotations may be null', changes: { object: { metadata: { annotations: null } } } },
   ])('accepts: $name', ({ changes }) => {
-    expect(parseReview(review(changes)).uid).toBe('6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10')
+    expect(parseReview(review(changes)).uid).toBe(UID)
   })
 
   test('leaves out optional members that are empty', () => {

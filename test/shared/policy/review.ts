@@ -1,23 +1,14 @@
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { sampleRequest } from '#test/fakes/review.ts'
 
 /** A CREATE of a Pod called web in namespace shop, changed as a test needs it. */
 export function review(changes: Partial<AdmissionRequest> = {}): AdmissionRequest {
-  return {
-    uid: '3f1d5c0e-0000-4000-8000-000000000001',
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
-    requestKind: { group: '', version: 'v1', kind: 'Pod' },
-    requestResource: { group: '', version: 'v1', resource: 'pods' },
-    name: 'web',
-    namespace: 'shop',
-    operation: 'CREATE',
+  return sampleRequest({
     userInfo: { username: 'dev' },
     object: pod('registry.test/app:1'),
-    oldObject: null,
-    options: null,
     ...changes,
-  }
+  })
 }
 
 /** A Pod called web whose containers have these images. */

@@ -9,7 +9,7 @@ import type { Platform } from '#functions/platform/ports.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { AppliedPolicy, EngineDecision } from '#shared/engine/types.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { hashOf, review } from '#test/contract/review.ts'
+import { hashOf, review } from '#test/fakes/review.ts'
 import { startSink } from '#test/fakes/sink.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
