@@ -1,4 +1,4 @@
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import type { PushTarget } from '#functions/local/publish/push.ts'
 import {
   type LocalRegistry,
@@ -10,16 +10,10 @@ import type { ImageReference } from '#shared/image/types.ts'
 import { createRegistryClient, type RegistryClientOptions } from '#shared/registry/client.ts'
 import type { RegistryClient, Repository } from '#shared/registry/types.ts'
 
-const running: LocalRegistry[] = []
-
-afterEach(async () => {
-  await Promise.all(running.splice(0).map((registry) => registry.close()))
-})
-
 /** A registry that ends with the test. */
 export async function start(options: LocalRegistryOptions = {}): Promise<LocalRegistry> {
   const registry = await startRegistry(options)
-  running.push(registry)
+  onTestFinished(() => registry.close())
   return registry
 }
 

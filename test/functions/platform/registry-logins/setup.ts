@@ -1,5 +1,5 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { parseConfig } from '#functions/config/parse.ts'
 import { pushImage } from '#functions/local/publish/image.ts'
 import type { RegistryAuth } from '#functions/local/registry/auth.ts'
@@ -83,17 +83,11 @@ export interface Internet {
   ): RegistryClient
 }
 
-const closing: { close(): Promise<void> }[] = []
-
-afterEach(async () => {
-  await Promise.all(closing.splice(0).map((each) => each.close()))
-})
-
 export async function startInternet(): Promise<Internet> {
   const clock = { now: START }
   const accounts = { aws: AWS, azure: AZURE, google: { ...GOOGLE, publicKey: keys.publicKey } }
   const clouds = await startClouds(accounts, () => clock.now)
-  closing.push(clouds)
+  onTestFinished(() => clouds.close())
   const registries = new Map<string, LocalRegistry>()
   const sent: Internet['sent'][number][] = []
   const fetchPort: FetchPort = async (text, init) => {
@@ -119,7 +113,7 @@ export async function startInternet(): Promise<Internet> {
       const realm = `https://${host}/token`
       const own = auth?.kind === 'bearer' ? { realm, ...auth } : auth
       const locked = await startRegistry(own === undefined ? {} : { auth: own })
-      closing.push(open, locked)
+      for (const registry of [open, locked]) onTestFinished(() => registry.close())
       await pushImage({ url: open.url, repository: 'app' }, { text: 'one', tag: 'v1' })
       for (const [name, repository] of open.repositories) locked.repositories.set(name, repository)
       registries.set(host, locked)
