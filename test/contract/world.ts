@@ -1,6 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { parseConfig } from '#functions/config/parse.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { KmsEmulator } from '#functions/local/kms/server.ts'
 import { pushImage } from '#functions/local/publish/image.ts'
 import { attest, signImage } from '#functions/local/publish/sign.ts'
@@ -14,8 +15,9 @@ import { type Served, serve, TOKEN } from './deploy.ts'
 
 export const BEARER = 'bearer-of-the-cluster'
 
-/** Everything the contract suite runs against: a deployment, its bundles, and a registry with images. */
-export interface World extends Served {
+/** A deployment, and a registry with images for its policies to judge. */
+export interface UnbuiltWorld {
+  deployment: Deployment
   registry: LocalRegistry
   /** References of images, all but the first pinned. The registry never answers for the stalled one. */
   images: {
@@ -27,10 +29,29 @@ export interface World extends Served {
     built: string
     homemade: string
   }
+  close(): Promise<void>
 }
 
-/** A World whose keys are PEM and secrets, or all in this KMS, or the one that signs in this Vault. */
+/** Everything the contract suite runs against: the same with the bundles of the deployment. */
+export type World = UnbuiltWorld & Served
+
 export async function createWorld(service?: KmsEmulator | VaultEmulator): Promise<World> {
+  const world = await createUnbuiltWorld(service)
+  const served = await serve(world.deployment)
+  return {
+    ...world,
+    bundles: served.bundles,
+    close: async () => {
+      await world.close()
+      await served.close()
+    },
+  }
+}
+
+/** A world whose keys are PEM and secrets, or all in this KMS, or the one that signs in this Vault. */
+export async function createUnbuiltWorld(
+  service?: KmsEmulator | VaultEmulator,
+): Promise<UnbuiltWorld> {
   const registry = await startRegistry()
   const { attestor, signer, outcomeKey, config } = await keysIn(service)
   const files = [
@@ -47,8 +68,7 @@ export async function createWorld(service?: KmsEmulator | VaultEmulator): Promis
     configOf(registry.host, outcomeKey, config),
     policies.policies,
   )
-  const [served, signed, unsigned] = await Promise.all([
-    serve(deployment),
+  const [signed, unsigned] = await Promise.all([
     pushImage({ url: registry.url, repository: 'signed' }, { text: 'signed', tag: '1' }),
     pushImage({ url: registry.url, repository: 'unsigned' }, { text: 'unsigned', tag: '1' }),
   ])
@@ -58,7 +78,7 @@ export async function createWorld(service?: KmsEmulator | VaultEmulator): Promis
   const homemade = await pushBuilt(registry, signer, 'homemade', 'dsse')
   registry.faults.add({ kind: 'stall' }, { on: /\/v2\/stalled\// })
   return {
-    ...served,
+    deployment,
     registry,
     images: {
       tagged: `${registry.host}/signed:1`,
@@ -68,10 +88,7 @@ export async function createWorld(service?: KmsEmulator | VaultEmulator): Promis
       built,
       homemade,
     },
-    close: async () => {
-      await registry.close()
-      await served.close()
-    },
+    close: () => registry.close(),
   }
 }
 

@@ -7,7 +7,7 @@ import { nodeHash } from '#functions/platform/hash-node.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { ENV, TOKEN } from '../contract/deploy.ts'
-import { createWorld, type World } from '../contract/world.ts'
+import { createUnbuiltWorld, type UnbuiltWorld } from '../contract/world.ts'
 import type { Json, Template } from './template.ts'
 
 const { Resources }: Template = createRequire(import.meta.url)(
@@ -51,9 +51,9 @@ function at(line: Json, selector: string): unknown {
 }
 
 describe('what is counted in the log', () => {
-  let world: World
+  let world: UnbuiltWorld
   beforeAll(async () => {
-    world = await createWorld()
+    world = await createUnbuiltWorld()
   }, 120_000)
   afterAll(() => world?.close())
 

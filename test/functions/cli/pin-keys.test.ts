@@ -12,7 +12,7 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { ENV, TOKEN } from '../../contract/deploy.ts'
-import { createWorld, type World } from '../../contract/world.ts'
+import { createUnbuiltWorld, type UnbuiltWorld } from '../../contract/world.ts'
 
 const NOW = Date.parse('2027-01-01T00:00:00Z')
 const now = () => NOW
@@ -27,11 +27,11 @@ function withoutKeys(kms: KmsPort): KmsPort {
 
 describe('build --pin-keys', () => {
   let emulator: KmsEmulator
-  let world: World
+  let world: UnbuiltWorld
   let kms: KmsPort
   beforeAll(async () => {
     emulator = await startKms()
-    world = await createWorld(emulator)
+    world = await createUnbuiltWorld(emulator)
     kms = createAwsKms({ credentials })
   }, 120_000)
   afterAll(async () => {
