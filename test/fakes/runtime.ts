@@ -1,3 +1,4 @@
+import { Hono } from 'hono'
 import { createMutateApp } from '#functions/apps/mutate.ts'
 import { createValidateApp } from '#functions/apps/validate.ts'
 import {
@@ -5,6 +6,7 @@ import {
   formatDeployment,
   parseDeployment,
 } from '#functions/deployment/deployment.ts'
+import type { App } from '#functions/door/app.ts'
 import { startNodeServer } from '#functions/entries/node.ts'
 import type { DevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
@@ -53,15 +55,25 @@ export const SOURCES: Runtime = {
       hash: nodeHash,
       maxBodyBytes: MAX_BODY_BYTES,
     }
-    const serve = (create: typeof createMutateApp) =>
-      startNodeServer({ app: create(deployment, platform), tls, host: '127.0.0.1' })
+    // Events are logged after the answer, and the Node server does not keep track of that work.
+    const pending: Promise<void>[] = []
+    const afterAnswer = (work: Promise<void>) => pending.push(work)
+    const serve = (create: typeof createMutateApp) => {
+      const app = create(deployment, platform)
+      const tracked: App = new Hono()
+      tracked.all('*', (c) => app.fetch(c.req.raw, { ...c.env, afterAnswer }))
+      return startNodeServer({ app: tracked, tls, host: '127.0.0.1' })
+    }
     const [mutate, validate] = await Promise.all([serve(createMutateApp), serve(createValidateApp)])
     return {
       origins: {
         mutate: `https://127.0.0.1:${mutate.port}`,
         validate: `https://127.0.0.1:${validate.port}`,
       },
-      logged: async () => lines,
+      logged: async () => {
+        await Promise.all(pending)
+        return lines
+      },
       close: async () => {
         await Promise.all([mutate.close(), validate.close()])
       },

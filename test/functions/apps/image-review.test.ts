@@ -107,7 +107,12 @@ function served(
     headers: Record<string, string> = { 'content-type': 'application/json' },
   ) => {
     const url = `https://door.example/v1/${path}`
-    return app.fetch(new Request(url, { method: 'POST', headers, body: body as BodyInit }), {})
+    const request = new Request(url, { method: 'POST', headers, body: body as BodyInit })
+    // Events are logged after the answer.
+    const pending: Promise<void>[] = []
+    const response = await app.fetch(request, { afterAnswer: (work) => pending.push(work) })
+    await Promise.all(pending)
+    return response
   }
   return {
     lines,
@@ -119,6 +124,9 @@ function served(
     },
   }
 }
+
+/** The line about the last request, which the events of its policies follow. */
+const lastRequestIn = (lines: Backend['lines']) => lines.findLast(({ event }) => event !== 'policy')
 
 const reviewOf = (spec: unknown, members: object = {}) => ({
   kind: 'ImageReview',
@@ -285,7 +293,7 @@ describe('what stands in the way', () => {
     expect(answer.reason).toMatch(
       /^Policy signed error: registry \S+ is unavailable: failed to evaluate policy: could not verify/,
     )
-    expect(lines.at(-1)).toMatchObject({ phase: 'image-review', cause: 'inconclusive' })
+    expect(lastRequestIn(lines)).toMatchObject({ phase: 'image-review', cause: 'inconclusive' })
   })
 
   test('a key that nobody gives out denies', async () => {
@@ -304,7 +312,7 @@ describe('what stands in the way', () => {
     world.registry.faults.add({ kind: 'stall' })
     const answer = await ask([signed.pinned], {}, '?timeout=1s')
     expect(answer).toMatchObject({ status: 200, allowed: false })
-    expect(lines.at(-1)).toMatchObject({ verdict: 'deny', cause: 'inconclusive' })
+    expect(lastRequestIn(lines)).toMatchObject({ verdict: 'deny', cause: 'inconclusive' })
     world.registry.faults.clear()
   })
 
@@ -333,7 +341,7 @@ describe('what stands in the way', () => {
       const answer = await read(await send(body))
       expect(answer).toMatchObject({ status: 200, allowed: false })
       expect(answer.reason).toMatch(reason)
-      expect(lines.at(-1)).toMatchObject({
+      expect(lastRequestIn(lines)).toMatchObject({
         event: 'decision',
         verdict: 'deny',
         cause: 'inconclusive',
@@ -405,7 +413,7 @@ describe('what stands in the way', () => {
     const answer = await ask([signed.pinned])
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(answer.reason).toBe('image verification failed internally')
-    expect(JSON.stringify(lines.at(-1))).toContain('INTERNAL')
+    expect(JSON.stringify(lastRequestIn(lines))).toContain('INTERNAL')
   })
 
   test('reviews beyond the limit of a cluster are denied with HTTP 200', async () => {
@@ -425,7 +433,7 @@ describe('callers', () => {
     const { send, lines } = await backend()
     const response = await send(JSON.stringify(reviewOf({})), path)
     expect([response.status, await response.text()]).toEqual([404, ''])
-    expect(lines.at(-1)).toMatchObject({ event: 'refused', refusal, phase: 'image-review' })
+    expect(lastRequestIn(lines)).toMatchObject({ event: 'refused', refusal, phase: 'image-review' })
     expect(JSON.stringify(lines)).not.toContain(TOKEN)
   })
 
@@ -606,7 +614,11 @@ describe('what lets something in', () => {
         'image-policy-warnings': expect.stringContaining('no signature'),
       },
     })
-    expect(lines.at(-1)).toMatchObject({ mode: 'audit', verdict: 'allow', cause: 'rejected' })
+    expect(lastRequestIn(lines)).toMatchObject({
+      mode: 'audit',
+      verdict: 'allow',
+      cause: 'rejected',
+    })
   })
 
   test('policies that only audit or warn', async () => {
@@ -664,7 +676,7 @@ describe('what is told', () => {
     const { ask, lines } = await backend({ platform: { metrics: true } })
     const { annotations } = await ask([signed.pinned, unsigned.pinned])
     expect(annotations['image-policy-set']).toMatch(/^[0-9a-f]{12}$/)
-    await expect.poll(() => lines.length).toBe(2)
+    expect(lines).toHaveLength(2)
     const [decision, event] = lines
     expect(decision).toMatchObject({
       event: 'decision',
@@ -707,8 +719,7 @@ describe('what is told', () => {
   ])('events of %s, where the config wants them', async (phase, count) => {
     const { ask, lines } = await backend({ members: { events: { phases: [phase] } } })
     await ask([signed.pinned])
-    await expect.poll(() => lines.filter(({ event }) => event === 'decision').length).toBe(1)
-    await new Promise((resolve) => setImmediate(resolve))
+    expect(lines.filter(({ event }) => event === 'decision')).toHaveLength(1)
     expect(lines.filter(({ event }) => event === 'policy')).toHaveLength(count)
   })
 })
