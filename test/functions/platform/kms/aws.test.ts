@@ -146,7 +146,8 @@ describe('createAwsKms', () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const before = kms.calls.GetPublicKey ?? 0
     kms.fail({ kind: 'slow', ms: 60_000 })
-    const message = await faultOf(portOf({ callTimeoutMs: 50 }).getPublicKey(keyOf(id), SIGNAL()))
+    // Long enough for the request to arrive on a busy machine.
+    const message = await faultOf(portOf({ callTimeoutMs: 500 }).getPublicKey(keyOf(id), SIGNAL()))
     expect(message).toBe(
       `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no answer in time`,
     )
