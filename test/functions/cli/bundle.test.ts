@@ -7,43 +7,16 @@ import { parse } from 'yaml'
 import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { keyAttestor } from '#test/shared/policy/documents.ts'
-import { forbids, newKey } from '../policy-bundle/setup.ts'
+import { forbids } from '../policy-bundle/setup.ts'
+import { type Written, writeProject } from './bundle-project.ts'
 import { countersign } from './harness.ts'
 
-const KEY = newKey()
 const CREDENTIALS = { AWS_ACCESS_KEY_ID: 'AKIDEXAMPLE', AWS_SECRET_ACCESS_KEY: 'example' }
 
 let folder: string
 const at = (name: string) => path.join(folder, name)
 
-interface Written {
-  bundle?: object | null
-  members?: object
-  policies?: readonly object[]
-}
-
-/** A project whose bundles are signed with the key of a file. */
-async function project({
-  bundle = {},
-  members = {},
-  policies = [forbids('latest')],
-}: Written = {}) {
-  const url = 'https://policies.example.com/prod.json'
-  const config = {
-    policies: 'policies.json',
-    endpoint: 'https://admission.example.com',
-    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
-    clusters: [{ name: 'prod', tokens: [hashOf('x')] }],
-    ...(bundle && { policyBundle: { url, key: { file: 'policies.pub' }, ...bundle } }),
-    ...members,
-  }
-  await writeFile(at('countersign.yaml'), JSON.stringify(config))
-  const items = { apiVersion: 'v1', kind: 'List', items: policies }
-  await writeFile(at('policies.json'), JSON.stringify(items))
-  await writeFile(at('policies.pub'), KEY.pem)
-  const pem = KEY.privateKey.export({ type: 'pkcs8', format: 'pem' })
-  await writeFile(at('policies.key'), pem)
-}
+const project = (written?: Written) => writeProject(folder, written)
 
 beforeEach(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
@@ -86,21 +59,6 @@ describe('bundle', () => {
     expect(out).toContain('policies     tags')
     expect(out).toContain(data.bundle)
   })
-
-  test('has the hash of the deployment and the policy sets that build has', async () => {
-    const { out } = await make('--output', 'json')
-    const built = await countersign([
-      'build',
-      '--config',
-      at('countersign.yaml'),
-      '--out',
-      at('dist'),
-      '--output',
-      'json',
-    ])
-    const { deployment, policySets } = JSON.parse(built.out)
-    expect(JSON.parse(out)).toMatchObject({ deployment, policySets })
-  }, 60_000)
 
   test('signs the same payload for the same policies, whatever the order of their files', async () => {
     await project({ policies: [forbids('a', {}, 'a'), forbids('b', {}, 'b')] })

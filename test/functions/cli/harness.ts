@@ -52,3 +52,6 @@ export async function appOf(config: string, maxBodyBytes: number): Promise<App> 
   const log = () => undefined
   return compose(deployment, { env, log, hash: nodeHash, maxBodyBytes }, ALL_FLOWS)
 }
+
+/** The token that `init` has printed. */
+export const tokenIn = (out: string) => /^token of \S+ ([a-z2-7]{32}) /m.exec(out)?.[1] ?? ''

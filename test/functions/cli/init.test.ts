@@ -5,7 +5,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { run } from '#functions/cli/program.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { countersign, recorder } from './harness.ts'
+import { countersign, recorder, tokenIn } from './harness.ts'
 
 let folder: string
 
@@ -18,7 +18,6 @@ afterEach(() => rm(folder, { recursive: true }))
 const init = (...args: string[]) => countersign(['init', folder, ...args])
 const read = (name: string) => readFile(path.join(folder, name), 'utf8')
 const names = async () => (await readdir(folder, { recursive: true })).sort()
-const tokenIn = (out: string) => /^token of \S+ ([a-z2-7]{32}) /m.exec(out)?.[1] ?? ''
 
 const PLAIN = [
   '.gitignore',
@@ -60,48 +59,6 @@ describe('init', () => {
     expect(await read('.gitignore')).toMatch(/^\*\.key$/m)
     expect((await read('policies/signed-images.yaml')).replaceAll(/^ +/gm, '')).toContain(pub)
     expect(await read('README.md')).not.toContain('aws kms')
-  })
-
-  test.each([{ args: [] }, { args: ['--key'] }])(
-    'with $args makes what lint and build take as it is',
-    async ({ args }) => {
-      await init(...args)
-      const config = path.join(folder, 'countersign.yaml')
-      const linted = await countersign(['lint', '--config', config])
-      expect({ code: linted.code, err: linted.err }).toEqual({ code: 0, err: '' })
-      const built = await countersign([
-        'build',
-        '--config',
-        config,
-        '--out',
-        path.join(folder, 'dist'),
-      ])
-      expect(built).toMatchObject({ code: 0 })
-      expect(built.out).toContain('1 policy (signed-images), 1 cluster (my-cluster)')
-    },
-  )
-
-  test('the commands of the next steps work in their order, once the token is where they say', async () => {
-    const { out } = await init('--cluster', 'prod-eu')
-    const guide = await read('README.md')
-    expect(guide).toMatch(/Put the token[^\n]* into `prod-eu\.token`, which git ignores/)
-    await writeFile(path.join(folder, 'prod-eu.token'), `${tokenIn(out)}\n`)
-    const commands = [
-      ...guide.matchAll(/`countersign ((?:lint|build|webhooks) [^`|]*?)(?: \|[^`]*)?`/g),
-    ]
-    const own = /^(countersign\.yaml|dist|policies|prod-eu\.token)$/
-    const codes: [string | undefined, number][] = []
-    for (const [, command = ''] of commands) {
-      const args = command.split(' ').map((arg) => (own.test(arg) ? path.join(folder, arg) : arg))
-      codes.push([args[0], (await countersign(args)).code])
-    }
-    expect(codes).toEqual([
-      ['lint', 0],
-      ['build', 0],
-      ['webhooks', 0],
-    ])
-    // With paths, what config and policies say of each other would not be looked at.
-    expect(guide).toContain('`countersign lint --config countersign.yaml`')
   })
 
   test('makes what dev serves at once, and doctor finds nothing wrong with it', async () => {

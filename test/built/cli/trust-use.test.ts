@@ -9,7 +9,7 @@ import { type LocalRegistry, startRegistry } from '#functions/local/registry/ser
 import { ISSUER, LocalSigstore, SUBJECT } from '#functions/local/sigstore/authority.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { startTufMirror, type TufMirror, TufRepository } from '#test/fakes/tuf.ts'
-import { countersign } from './harness.ts'
+import { countersign } from '#test/functions/cli/harness.ts'
 
 /** From the mirror to a verdict: everything that `countersign trust` writes is used by what loads policies. */
 let folder: string

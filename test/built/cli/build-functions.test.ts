@@ -10,8 +10,8 @@ import { type BundleReport, bundleFunctions } from '#functions/cli/build/functio
 import { createDeployment } from '#functions/deployment/create.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
 import { load, policyDocument } from '#test/shared/policy/documents.ts'
-import { configWith, newKey } from '../policy-bundle/setup.ts'
 
 /** A text of each part that few deployments need, as it stands in minified code. */
 const RARE_PARTS = {

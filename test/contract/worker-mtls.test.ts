@@ -4,8 +4,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { bundleFunctions } from '#functions/cli/build/functions.ts'
 import { parseConfig } from '#functions/config/parse.ts'
-import { startWorker } from '#test/contract/runtimes/workerd.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
+import { startWorker } from './runtimes/workerd.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const FINGERPRINT = 'a1'.repeat(32)

@@ -5,7 +5,7 @@ import { admitted, type Played, play, type Scenario } from '#functions/cli/demo/
 import { SCENARIOS } from '#functions/cli/demo/scenarios/all.ts'
 import { openStage, type Stage } from '#functions/cli/demo/stage.ts'
 import type { Admission, WebhookCall } from '#functions/local/apiserver/server.ts'
-import { countersign, recorder } from './harness.ts'
+import { countersign, recorder } from '#test/functions/cli/harness.ts'
 
 let stage: Stage
 

@@ -1,0 +1,59 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { countersign, tokenIn } from '#test/functions/cli/harness.ts'
+
+let folder: string
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+})
+
+afterEach(() => rm(folder, { recursive: true }))
+
+const init = (...args: string[]) => countersign(['init', folder, ...args])
+
+describe('init', () => {
+  test.each([{ args: [] }, { args: ['--key'] }])(
+    'with $args makes what lint and build take as it is',
+    async ({ args }) => {
+      await init(...args)
+      const config = path.join(folder, 'countersign.yaml')
+      const linted = await countersign(['lint', '--config', config])
+      expect({ code: linted.code, err: linted.err }).toEqual({ code: 0, err: '' })
+      const built = await countersign([
+        'build',
+        '--config',
+        config,
+        '--out',
+        path.join(folder, 'dist'),
+      ])
+      expect(built).toMatchObject({ code: 0 })
+      expect(built.out).toContain('1 policy (signed-images), 1 cluster (my-cluster)')
+    },
+  )
+
+  test('the commands of the next steps work in their order, once the token is where they say', async () => {
+    const { out } = await init('--cluster', 'prod-eu')
+    const guide = await readFile(path.join(folder, 'README.md'), 'utf8')
+    expect(guide).toMatch(/Put the token[^\n]* into `prod-eu\.token`, which git ignores/)
+    await writeFile(path.join(folder, 'prod-eu.token'), `${tokenIn(out)}\n`)
+    const commands = [
+      ...guide.matchAll(/`countersign ((?:lint|build|webhooks) [^`|]*?)(?: \|[^`]*)?`/g),
+    ]
+    const own = /^(countersign\.yaml|dist|policies|prod-eu\.token)$/
+    const codes: [string | undefined, number][] = []
+    for (const [, command = ''] of commands) {
+      const args = command.split(' ').map((arg) => (own.test(arg) ? path.join(folder, arg) : arg))
+      codes.push([args[0], (await countersign(args)).code])
+    }
+    expect(codes).toEqual([
+      ['lint', 0],
+      ['build', 0],
+      ['webhooks', 0],
+    ])
+    // With paths, what config and policies say of each other would not be looked at.
+    expect(guide).toContain('`countersign lint --config countersign.yaml`')
+  })
+})

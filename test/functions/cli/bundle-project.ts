@@ -1,0 +1,35 @@
+import { writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { hashOf } from '#test/fakes/review.ts'
+import { forbids, newKey } from '../policy-bundle/setup.ts'
+
+export const KEY = newKey()
+
+export interface Written {
+  bundle?: object | null
+  members?: object
+  policies?: readonly object[]
+}
+
+/** A project whose bundles are signed with the key of a file. */
+export async function writeProject(
+  folder: string,
+  { bundle = {}, members = {}, policies = [forbids('latest')] }: Written = {},
+) {
+  const at = (name: string) => path.join(folder, name)
+  const url = 'https://policies.example.com/prod.json'
+  const config = {
+    policies: 'policies.json',
+    endpoint: 'https://admission.example.com',
+    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+    clusters: [{ name: 'prod', tokens: [hashOf('x')] }],
+    ...(bundle && { policyBundle: { url, key: { file: 'policies.pub' }, ...bundle } }),
+    ...members,
+  }
+  await writeFile(at('countersign.yaml'), JSON.stringify(config))
+  const items = { apiVersion: 'v1', kind: 'List', items: policies }
+  await writeFile(at('policies.json'), JSON.stringify(items))
+  await writeFile(at('policies.pub'), KEY.pem)
+  const pem = KEY.privateKey.export({ type: 'pkcs8', format: 'pem' })
+  await writeFile(at('policies.key'), pem)
+}
