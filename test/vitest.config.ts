@@ -1,16 +1,12 @@
-import { defineConfig } from 'vitest/config'
+import { suiteConfig } from './runner/config.ts'
+import { SUITES } from './runner/suites.ts'
 
-export default defineConfig({
-  root: new URL('..', import.meta.url).pathname,
-  test: {
-    include: ['test/**/*.test.ts'],
-    // These have configs and scripts of their own.
-    exclude: ['test/built/**', 'test/cluster/**'],
-    // Bundles that tests have built are loaded by Node as they are.
-    server: { deps: { external: [/\/countersign-(demo|bundle)-[^/]+\/.*\.mjs$/] } },
-    testTimeout: 30_000,
-    hookTimeout: 120_000,
-    env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
-    passWithNoTests: false,
-  },
+export default suiteConfig('test', {
+  exclude: SUITES.map((folder) => `test/${folder}/**`),
+  // Files share a process, so the sources are loaded and optimized once per core and not once per file.
+  isolate: false,
+  unstubEnvs: true,
+  unstubGlobals: true,
+  restoreMocks: true,
+  testTimeout: 30_000,
 })

@@ -1,0 +1,31 @@
+import { fileURLToPath } from 'node:url'
+import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { ProgressReporter } from './progress.ts'
+
+/** The vitest config of the tests below this folder: what all suites share, and these settings. */
+export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
+  const progress = new ProgressReporter()
+  // Asking for the report with `--reporter` would replace the progress.
+  const outputFile = process.env.TEST_REPORT
+  return defineConfig({
+    root: fileURLToPath(new URL('../..', import.meta.url)),
+    test: {
+      include: [`${folder}/**/*.test.ts`],
+      reporters: outputFile ? [progress, ['json', { outputFile }]] : [progress],
+      slowTestThreshold: 2000,
+      // By default vitest keeps one core free, which on two cores is half of them.
+      maxWorkers: '100%',
+      // Node loads the modules itself. Vite's runner reads every import through a getter, which makes CEL up to three times slower.
+      experimental: { viteModuleRunner: false, nodeLoader: false },
+      execArgv: ['--import', new URL('./register.mjs', import.meta.url).href],
+      // A test may build and start several deployments.
+      testTimeout: 120_000,
+      hookTimeout: 120_000,
+      env: {
+        AWS_EC2_METADATA_DISABLED: 'true',
+        AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
+      },
+      ...settings,
+    },
+  })
+}

@@ -1,0 +1,4 @@
+import { register } from 'node:module'
+
+process.setSourceMapsEnabled(true)
+register('./strip-types.mjs', import.meta.url)
