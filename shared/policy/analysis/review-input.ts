@@ -1,0 +1,80 @@
+import { REVIEWED_ANNOTATION } from '../../admission/image-review.ts'
+import { present } from './fields.ts'
+import type { Group } from './groups.ts'
+import { CONSTANT, choice, type Struct, type Summary, wrap } from './summary.ts'
+
+const TEXT: Summary = { ...CONSTANT, type: 'string' }
+
+/** Fields are always present, unless they are given as optionals. */
+function struct(name: string, fields: Record<string, Summary>, other?: Summary): Summary {
+  const known = new Map(Object.entries(fields))
+  const field: Struct['field'] = (key) => {
+    const value = known.get(key) ?? other
+    return value === undefined || value.shape === 'optional' ? value : present(value)
+  }
+  return { ...CONSTANT, type: 'map', shape: { name, field } }
+}
+
+/** A review puts every image into every list, so the real list can only be shorter. */
+function listOf(item: Summary, group: Group): Summary {
+  return { ...wrap('list', item), direction: 'decreasing', group }
+}
+
+const CONTAINER = struct('object.spec.containers[…]', { image: TEXT })
+
+function optionalContainers(name: string, group: Group): Summary {
+  const proves = { ifTrue: [`object.spec.${name}`] }
+  return { ...wrap('optional', listOf(CONTAINER, group)), direction: 'decreasing', group, proves }
+}
+
+const ANNOTATIONS: Struct = {
+  name: 'object.metadata.annotations',
+  isSparse: true,
+  field: (key) => (key.includes(REVIEWED_ANNOTATION) ? wrap('optional', TEXT) : undefined),
+}
+
+const OBJECT = struct('object', {
+  apiVersion: TEXT,
+  kind: TEXT,
+  metadata: struct('object.metadata', {
+    namespace: TEXT,
+    annotations: { ...CONSTANT, type: 'map', shape: ANNOTATIONS },
+  }),
+  spec: struct('object.spec', {
+    containers: listOf(CONTAINER, 'workload'),
+    initContainers: optionalContainers('initContainers', 'workload'),
+    ephemeralContainers: optionalContainers('ephemeralContainers', 'ephemeral'),
+  }),
+})
+
+const REQUEST = struct('request', {
+  namespace: TEXT,
+  kind: CONSTANT,
+  resource: CONSTANT,
+  requestKind: CONSTANT,
+  requestResource: CONSTANT,
+  object: OBJECT,
+})
+
+const TEXTS = wrap('list', TEXT)
+
+/** What the request that stands in for an ImageReview (`podRequest`) shares with the real one. */
+export const REVIEW_INPUT: ReadonlyMap<string, Summary> = new Map([
+  ['object', OBJECT],
+  ['oldObject', { ...CONSTANT, missing: ['oldObject'] }],
+  ['request', REQUEST],
+  ['exceptions', { ...struct('exceptions', {}, TEXTS), item: TEXTS }],
+])
+
+/** The variable `images`, given the group that each extractor of the policy depends on. */
+export function imagesInput(extractors: Iterable<readonly [string, Group]>): Summary {
+  const groups = new Map<string, Group>([
+    ['containers', 'workload'],
+    ['initContainers', 'workload'],
+    ['ephemeralContainers', 'ephemeral'],
+    ...extractors,
+  ])
+  const lists = Object.fromEntries([...groups].map(([name, group]) => [name, listOf(TEXT, group)]))
+  const item = Object.values(lists).reduce(choice)
+  return { ...struct('images', lists, wrap('optional', TEXTS)), item }
+}

@@ -1,0 +1,116 @@
+import type { CheckedExpression } from '../../cel/types.ts'
+import type { CompiledCondition, CompiledPolicy } from '../types.ts'
+import { presenceOf } from './fields.ts'
+import { type Group, isSingle } from './groups.ts'
+import { Monotonicity } from './monotonicity.ts'
+import { constraintNeeds, omittedGroups, type ReviewNeed } from './review-constraints.ts'
+import { imagesInput, REVIEW_INPUT } from './review-input.ts'
+import { CONSTANT, type Direction, FAILS, isMonotone, opaque, type Summary } from './summary.ts'
+
+/** Whether ImageReviews can decide a policy. */
+export interface ReviewNeeds {
+  /** The policy is about requests that are reviewed. */
+  isAsked: boolean
+  /** Each need once. A policy that has any cannot be decided by a review. */
+  needs: readonly ReviewNeed[]
+  /** Its match conditions depend on images, so an error in them may not happen for the real Pod. */
+  isAskedByImages?: true
+}
+
+const KINDS = 'the kind of container of each image'
+const OMITTED = 'the images that a Pod has already'
+
+/**
+ * What a policy needs that no ImageReview carries. A review has a namespace, some annotations and
+ * images, without the list that each is in; that of an update has only one group of the images.
+ *
+ * @param counting the names of the exceptions that count; all of them when absent
+ */
+export function reviewNeeds(policy: CompiledPolicy, counting?: ReadonlySet<string>): ReviewNeeds {
+  const ofConstraints = constraintNeeds(policy.matchConstraints)
+  if (ofConstraints === undefined) return { isAsked: false, needs: [] }
+  const needs = new ExpressionNeeds(policy)
+  // A policy that skips the review must skip the Pod; an exception for the review must cover the Pod.
+  const isAskedByImages = needs.conditions('spec', policy.matchConditions, 'decreasing')
+  for (const { name, matchConditions } of policy.exceptions) {
+    if (counting?.has(name) === false) continue
+    const varies = needs.conditions(`exception ${name}: spec`, matchConditions, 'increasing')
+    if (varies) needs.names.set('exceptions', { ...CONSTANT, direction: 'unknown' })
+  }
+  const extractors = policy.images.map(({ name, expression }, index): [string, Group] => [
+    name,
+    needs.separable(`spec.images[${index}].expression`, expression, 'decreasing'),
+  ])
+  needs.names.set('images', imagesInput(extractors))
+  for (const [index, attestor] of policy.attestors.entries()) {
+    if (attestor.kind !== 'unresolved') continue
+    for (const [which, { expression }] of attestor.expressions.entries()) {
+      const path = `spec.attestors[${index}].expressions[${which}].expression`
+      needs.monotone(path, expression, 'constant')
+    }
+  }
+  for (const [index, { expression, messageExpression }] of policy.validations.entries()) {
+    const path = `spec.validations[${index}]`
+    needs.separable(`${path}.expression`, expression, 'increasing')
+    if (messageExpression) needs.carried(`${path}.messageExpression`, messageExpression)
+  }
+  for (const [index, { valueExpression }] of policy.auditAnnotations.entries()) {
+    needs.carried(`spec.auditAnnotations[${index}].valueExpression`, valueExpression)
+  }
+  const all = [...ofConstraints, ...needs.found.values()]
+  return { isAsked: true, needs: all, ...(isAskedByImages && { isAskedByImages }) }
+}
+
+/** Each method states a requirement on expressions, and records a need where it is not met. */
+class ExpressionNeeds {
+  readonly found = new Map<string, ReviewNeed>()
+  readonly names = new Map(REVIEW_INPUT)
+  readonly #analysis: Monotonicity
+  readonly #omitted: readonly Group[]
+
+  constructor({ variables, matchConstraints }: CompiledPolicy) {
+    this.#omitted = omittedGroups(matchConstraints)
+    this.#analysis = new Monotonicity(variables, {
+      names: this.names,
+      onVariable: (index, missing) => this.#add(`spec.variables[${index}].expression`, missing),
+    })
+  }
+
+  /** It reads only what a review carries. */
+  carried(path: string, { ast }: CheckedExpression): Summary {
+    const summary = this.#analysis.of(ast)
+    this.#add(path, opaque([summary]).missing)
+    return summary
+  }
+
+  /** It also moves in one direction only, and copes with the fields that a Pod may lack. */
+  monotone(path: string, expression: CheckedExpression, direction: Direction): Summary {
+    const summary = this.carried(path, expression)
+    this.#add(path, summary.assumes.map(presenceOf))
+    if (!isMonotone(summary, direction)) this.#add(path, [KINDS])
+    return summary
+  }
+
+  /** It is monotone, and can be evaluated for each group of images alone. */
+  separable(path: string, expression: CheckedExpression, direction: Direction): Group {
+    const { group } = this.monotone(path, expression, direction)
+    if (group === 'joint' && this.#omitted.length > 0) this.#add(path, [OMITTED])
+    return group
+  }
+
+  /** They are monotone, and read no images that a review omits. Returns whether images affect any. */
+  conditions(path: string, conditions: readonly CompiledCondition[], allowed: Direction): boolean {
+    const vary = conditions.map(({ expression }, index) => {
+      const at = `${path}.matchConditions[${index}].expression`
+      const { direction, fails, group } = this.monotone(at, expression, allowed)
+      const isOmitted = this.#omitted.some((each) => each === group || !isSingle(group))
+      if (group !== undefined && isOmitted) this.#add(at, [OMITTED])
+      return direction !== 'constant' || fails > FAILS.alike
+    })
+    return vary.includes(true)
+  }
+
+  #add(path: string, needs: readonly string[]): void {
+    for (const what of needs) this.found.set(`${path}: ${what}`, { path, what })
+  }
+}

@@ -1,0 +1,23 @@
+import { COUNTS } from '../image-library.ts'
+import type { CompiledPolicy } from '../types.ts'
+import { COUNT } from './forms.ts'
+import { Monotonicity } from './monotonicity.ts'
+import { CONSTANT, isMonotone, type Summary } from './summary.ts'
+
+const LOWER_BOUND: Summary = { ...CONSTANT, direction: 'increasing', range: COUNT }
+
+/**
+ * True if every validation that holds still holds when more signatures count, so that one that
+ * could not be checked can be left out: `verify(…) > 0`, but not `verify(…) == 1`.
+ *
+ * Attestors are constant, because a policy whose attestors depend on a count does not load. So is
+ * `extractPayload`: it is an error while a count is uncertain, and whatever absorbs that error
+ * would absorb any value.
+ */
+export function moreNeverHurts(policy: Pick<CompiledPolicy, 'variables' | 'validations'>): boolean {
+  const functions = new Map([...COUNTS].map((name) => [name, LOWER_BOUND]))
+  const analysis = new Monotonicity(policy.variables, { functions })
+  return policy.validations.every(({ expression }) =>
+    isMonotone(analysis.of(expression.ast), 'increasing'),
+  )
+}
