@@ -1,5 +1,5 @@
 import type { Fault } from '#shared/errors.ts'
-import { reviewNeeds } from '#shared/policy/analysis/image-review-needs.ts'
+import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { ClusterConfig } from './config.ts'
 

@@ -1,5 +1,5 @@
 import type { CheckedExpression } from '../../cel/types.ts'
-import { moreNeverHurts } from '../analysis/counts.ts'
+import { moreNeverHurts } from '../analysis/signature-counts.ts'
 import { attestationsOf } from '../document/attestations.ts'
 import { credentialNames } from '../document/credentials.ts'
 import type { PolicyDocument } from '../document/schema.ts'

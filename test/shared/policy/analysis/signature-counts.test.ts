@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { moreNeverHurts } from '#shared/policy/analysis/counts.ts'
+import { moreNeverHurts } from '#shared/policy/analysis/signature-counts.ts'
 import { compiledPolicy, keyAttestor } from '../documents.ts'
 
 const V = 'verifyImageSignatures(images.containers[0], [attestors.release, attestors.audit])'
@@ -42,6 +42,13 @@ describe('more signatures never turn a pass into anything else', () => {
     `cel.bind(n, ${V}, n > 0 && n > 1)`,
     `!object.spec.containers.exists(c, has(c.securityContext)) && ${V} > 0`,
     `object.spec.containers.size() == 1`,
+    `[${V}].size() == 1`,
+    `optional.of(${V}).value() > 0`,
+    `${V} != 0`,
+    `!(${V} < 1)`,
+    `images.containers.filter(i, ${I} == 0).size() == 0`,
+    `images.containers.map(i, ${I} > 0 && ${A} > 0).all(e, e)`,
+    `images.map(name, images[name].map(i, ${I} > 0 && ${A} > 0)).all(list, list.all(e, e))`,
     `${A} > 0`,
     `${V} > 0 && ${A} > 1`,
     `${V} + ${A} > 2`,
@@ -60,7 +67,11 @@ describe('more signatures never turn a pass into anything else', () => {
       counts: `images.containers.map(i, ${I})`,
       enough: 'variables.count >= variables.least',
     }
-    const expressions = ['variables.enough', 'variables.counts.all(e, e > 0)']
+    const expressions = [
+      'variables.enough',
+      'variables.counts.all(e, e > 0)',
+      'has(variables.count)',
+    ]
     expect(await verdict(expressions, variables)).toBe(true)
   })
 })
@@ -89,7 +100,6 @@ describe('more signatures may, or nobody knows', () => {
     `[true, false, true][${V}]`,
     `{1: true}[${V}]`,
     `string(${V}) == "1"`,
-    `[${V}].size() == 1`,
     `[${V}] == [1]`,
     `{"n": ${V}}.n > 0`,
     `!images.containers.all(i, ${I} > 0)`,
@@ -101,7 +111,6 @@ describe('more signatures may, or nobody knows', () => {
     `cel.bind(n, ${V}, n < 1)`,
     `cel.bind(n, ${V}, 1 >= n)`,
     `${V} > 0 && ${V} < 2`,
-    `optional.of(${V}).value() > 0`,
     `verifyImageSignatures(string(${V}), [attestors.release]) > 0`,
   ])('%s', async (expression) => {
     expect(await verdict([expression])).toBe(false)
@@ -110,9 +119,18 @@ describe('more signatures may, or nobody knows', () => {
   test.each([
     { name: 'a variable compared the wrong way', expression: 'variables.count == 1' },
     { name: 'a variable of a variable', expression: '!variables.enough' },
-    { name: 'a variable asked for', expression: 'has(variables.count)' },
+    {
+      name: 'a variable behind a loop variable',
+      expression: '[1].all(variables, .variables.count < 1)',
+    },
   ])('$name', async ({ expression }) => {
     expect(await verdict([expression], { count: V, enough: 'variables.count > 0' })).toBe(false)
+  })
+
+  test('a variable reads a later one through dyn()', async () => {
+    expect(await verdict(['variables.none'], { none: 'dyn(variables).count < 1', count: V })).toBe(
+      false,
+    )
   })
 
   test('one validation of many is enough', async () => {

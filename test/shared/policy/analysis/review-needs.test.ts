@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { reviewNeeds } from '#shared/policy/analysis/image-review-needs.ts'
+import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
 import { compiledPolicy, keyAttestor, load, POD_RULE, policyDocument } from '../documents.ts'
 
 const LISTS = 'the kind of container of each image'
@@ -53,6 +53,10 @@ describe('validations that an ImageReview decides', () => {
     `images.map(name, images[name].size()).all(e, e < 5)`,
     `images.all(name, images[name].all(i, i != 'a') && images[name].size() < 3)`,
     `images.all(name, list, list.size() < 3)`,
+    `images.map(name, images[name].all(i, i != 'a')).all(e, e)`,
+    `[?object.spec.?initContainers, ?object.spec.?ephemeralContainers].flatten().all(c, c.image != 'a')`,
+    `!has(object.spec.initContainers) || object.spec.?initContainers.value().all(c, c.image != 'a')`,
+    `images.all(name, list, list.size() < 3 || list.all(i, i != 'a'))`,
     `(images.containers + images.ephemeralContainers).filter(i, i == 'a').size() == 0`,
     'size(images.containers) + size(images.initContainers) - 1 < 10',
     `[?images[?'containers'], images.initContainers].all(list, list.size() < 3)`,
@@ -137,7 +141,6 @@ describe('validations that an image could pass by being named in another list', 
     `[images.initContainers.map(i, 1)[0], 1].all(x, true)`,
     `[images.containers.all(i, i.split('/')[2] == 'a'), true].exists(ok, ok)`,
     `[images.containers.all(i, i.split('/')[2] == 'a')].size() == 1`,
-    `images.map(name, images[name].all(i, i != 'a')).all(e, e)`,
     `['a', 'b'].map(n, images.containers.filter(i, i == n)[0]).size() == 2`,
   ])('%s', async (expression) => {
     expect(await needsOfValidation(expression)).toEqual([
@@ -399,6 +402,14 @@ describe('every expression of a policy', () => {
         'spec.variables[0].expression: object.metadata.name',
         `spec.attestors[3].expressions[0].expression: ${LISTS}`,
       ],
+    ],
+    [
+      'a variable that reaches itself through dyn()',
+      {
+        variables: [{ name: 'a', expression: 'dyn(variables).a == 1' }],
+        validations: [{ expression: 'variables.a' }],
+      },
+      [`spec.validations[0].expression: ${LISTS}`],
     ],
     [
       'extractors',
