@@ -1,5 +1,5 @@
 import type { CheckedExpression } from '../../cel/types.ts'
-import { Reads } from '../analysis/reads.ts'
+import { Dependencies } from '../analysis/dependencies.ts'
 import { type CosignSpec, isGiven } from '../document/attestors.ts'
 import { expressionsOf } from '../document/expressions.ts'
 import type { PolicySpec } from '../document/schema.ts'
@@ -34,12 +34,12 @@ function addRequesterControlNotes(
   compiled: ReadonlyMap<string, CheckedExpression>,
   notes: Faults,
 ): void {
-  const reads = new Reads(REQUESTER_CONTROLLED)
+  const dependencies = new Dependencies(REQUESTER_CONTROLLED)
   for (const { role, name, path: where } of expressionsOf(spec, path)) {
     const ast = compiled.get(formatPath(where))?.ast
     if (ast === undefined) continue
-    if (name !== undefined) reads.variable(name, ast)
-    const chosen = role === 'attestor' ? [...reads.of(ast)] : []
+    if (name !== undefined) dependencies.variable(name, ast)
+    const chosen = role === 'attestor' ? [...dependencies.of(ast)] : []
     if (chosen.length === 0) continue
     addNote(
       notes,

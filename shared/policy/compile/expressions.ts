@@ -6,7 +6,7 @@ import { parse } from '../../cel/compile/parse/parse.ts'
 import { planWith } from '../../cel/run/plan/planner.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, Issue, TypeName } from '../../cel/types.ts'
-import { Reads } from '../analysis/reads.ts'
+import { Dependencies } from '../analysis/dependencies.ts'
 import {
   type ExpressionRole,
   expressionsOf,
@@ -53,7 +53,7 @@ export async function compileExpressions(
   const environments = new Environments(options)
   const attestors = namesOf(spec, 'attestors')
   const attestations = namesOf(spec, 'attestations')
-  const reads = new Reads(['attestors'])
+  const dependencies = new Dependencies(['attestors'])
   const expressions = expressionsOf(spec, path)
   const order = new VariableOrder(expressions)
   for (const expression of expressions) {
@@ -64,8 +64,8 @@ export async function compileExpressions(
     const found = isRejected ? undefined : await compileOne(expression, environment, faults)
     if (expression.name !== undefined) environments.add(expression.name, found?.type ?? 'dyn')
     if (found === undefined) continue
-    if (expression.name !== undefined) reads.variable(expression.name, found.ast)
-    if (expression.role === 'attestor' && reads.of(found.ast).size > 0) {
+    if (expression.name !== undefined) dependencies.variable(expression.name, found.ast)
+    if (expression.role === 'attestor' && dependencies.of(found.ast).size > 0) {
       faults.add(expression.path, CIRCULAR, 'POLICY_UNSUPPORTED')
     }
     const undeclared = [

@@ -1,8 +1,8 @@
 import type { Node } from '../../cel/ast.ts'
 import { chainsOf } from '../../cel/chains.ts'
 
-/** Of the names that expressions of a policy see, those that an expression reads itself or through the variables before it. */
-export class Reads {
+/** Finds which of some names an expression depends on, directly or through the policy's variables. */
+export class Dependencies {
   readonly #names: readonly string[]
   readonly #variables = new Map<string, ReadonlySet<string>>()
 
@@ -10,19 +10,19 @@ export class Reads {
     this.#names = names
   }
 
-  /** Notes what the variable of a policy is. */
+  /** Declares a variable for the expressions that follow. */
   variable(name: string, ast: Node): void {
     this.#variables.set(name, this.of(ast))
   }
 
   of(ast: Node): Set<string> {
-    const read = new Set(this.#names.filter((name) => chainsOf(ast, name).length > 0))
+    const found = new Set(this.#names.filter((name) => chainsOf(ast, name).length > 0))
     for (const { steps } of chainsOf(ast, 'variables')) {
-      // Whoever does not say which one may read any.
+      // Without a literal name, it can be any variable.
       const known = this.#variables.get(steps[0]?.key ?? '')
       const through = known === undefined ? [...this.#variables.values()] : [known]
-      for (const name of through.flatMap((names) => [...names])) read.add(name)
+      for (const name of through.flatMap((names) => [...names])) found.add(name)
     }
-    return read
+    return found
   }
 }
