@@ -12,7 +12,7 @@ export function concat(a: Summary, b: Summary): Summary {
 }
 
 /** A loop over a list or a map. */
-export interface Loop {
+interface Loop {
   /** The id of its node. */
   id: number
   range: Summary
