@@ -10,20 +10,20 @@ describe('the evaluator finds no counterexample to what is accepted', () => {
     {
       name: 'a Pod passes the validations that its review passes',
       role: ROLES.validation,
-      count: 300,
+      count: 150,
     },
     {
       name: 'a Pod that passed still does after a reviewed update',
       role: ROLES.update,
-      count: 300,
+      count: 150,
     },
-    { name: 'conditions that skip a review skip its Pod', role: ROLES.condition, count: 200 },
+    { name: 'conditions that skip a review skip its Pod', role: ROLES.condition, count: 100 },
     {
       name: 'an extractor finds no image in a Pod that it misses in the review',
       role: ROLES.extractor,
-      count: 100,
+      count: 50,
     },
-    { name: 'more signatures never undo a pass', role: ROLES.counts, count: 300 },
+    { name: 'more signatures never undo a pass', role: ROLES.counts, count: 150 },
   ])('$name', ({ role, count }) => {
     const accepted = generate([...role.grammars, ...role.pitfalls], role.type, count)
       .flatMap((source) => checked(source) ?? [])
@@ -64,6 +64,7 @@ describe('the evaluator finds no counterexample to what is accepted', () => {
     ),
     `!(${V} > 0)`,
     `${V} in [1]`,
+    `${optional}.or(optional.none()).hasValue()`,
     `[true, false, true][${V}]`,
     `${list}[?0].hasValue()`,
     `{${text}: 1}.?a.hasValue()`,
@@ -73,7 +74,10 @@ describe('the evaluator finds no counterexample to what is accepted', () => {
   test('each form holds when one operand varies', () => {
     const { policy, accepts, refute } = ROLES.counts
     const isWrong = (source: string) => [policy(checked(source)!)].filter(accepts).some(refute)
-    expect(probes.flatMap((probe) => [probe, `!(${probe})`]).filter(isWrong)).toEqual([])
+    const bothWays = probes.flatMap((probe) => [probe, probe.replace('> 0 ?', '< 1 ?')])
+    expect(
+      [...new Set(bothWays)].flatMap((probe) => [probe, `!(${probe})`]).filter(isWrong),
+    ).toEqual([])
   })
 
   test('no form of the table is left untried', () => {

@@ -67,6 +67,7 @@ export const UNSOUND: readonly [string, keyof typeof ROLES, string][] = [
     'validation',
     'size(has(object.spec.initContainers) ? [] : dyn(1)) >= 0',
   ],
+  ['only the review has every list', 'validation', 'object.spec.?initContainers.hasValue()'],
   ['a sum overflows', 'counts', `${V} + 9223372036854775806 > 0`],
   [
     'a higher count reaches an error inside a list',
