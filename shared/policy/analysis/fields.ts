@@ -19,8 +19,8 @@ export function present(value: Summary): Summary {
   return { ...wrap('optional', strict(value)), is: 'present' }
 }
 
-/** `of.?key` and `of[?key]`. Plain selection and `has()` are defined in terms of it. */
-export function lookup(of: Summary, key: Summary): Summary {
+/** A field or item as an optional. Both selections and `has()` are defined in terms of it. */
+function lookup(of: Summary, key: Summary): Summary {
   const struct = structOf(of)
   if (of.shape === 'optional' && of.item !== undefined) {
     const isSure = of.is === 'present' && of.direction === 'constant'
@@ -41,11 +41,22 @@ function within(outer: Summary, inner: Summary): Summary {
   return derive([outer, inner], { shape: inner.shape, item: inner.item })
 }
 
-/** `of.key` and `of[key]`. */
+/** `of.key` and `of[key]`. Without a map there is no key: an error on the approximation too. */
 export function select(of: Summary, key: Summary): Summary {
-  if (of.shape === 'optional') return lookup(of, key)
-  const value = unwrap(lookup(of, key))
-  // Without the map there is no key, which is an error on the approximation too.
+  return of.shape === 'optional' ? lookup(of, key) : withoutMap(of, unwrap(lookup(of, key)))
+}
+
+/**
+ * `of.?key` and `of[?key]` as written. This is the one deliberate leniency: without the sparse map,
+ * the real input has an error where the approximation has no value. That error protects nothing,
+ * since whoever writes the input can avoid it by adding any other key.
+ */
+export function selectOptional(of: Summary, key: Summary): Summary {
+  return withoutMap(of, lookup(of, key))
+}
+
+/** Drops the assumption that `of`, if it is a sparse map, is present. */
+function withoutMap(of: Summary, value: Summary): Summary {
   const map = of.type === 'map' ? sparseName(of) : undefined
   return { ...value, assumes: value.assumes.filter((name) => name !== map) }
 }

@@ -1,5 +1,14 @@
 import type { CallNode } from '../../cel/ast.ts'
-import { has, hasValue, lookup, orOptional, orValue, present, select, unwrap } from './fields.ts'
+import {
+  has,
+  hasValue,
+  orOptional,
+  orValue,
+  present,
+  select,
+  selectOptional,
+  unwrap,
+} from './fields.ts'
 import { concat, currentItem, EMPTY_LIST, repeat } from './lists.ts'
 import { and, conditional, not, or } from './logic.ts'
 import {
@@ -46,8 +55,8 @@ export const FORMS: Readonly<Record<string, Form>> = {
   'dyn/1': ([a]) => a,
 
   '_[_]/2': ([of, key]) => select(of, key),
-  '_[?_]/2': ([of, key]) => lookup(of, key),
-  '_?._/2': ([of, key]) => lookup(of, key),
+  '_[?_]/2': ([of, key]) => selectOptional(of, key),
+  '_?._/2': ([of, key]) => selectOptional(of, key),
   'optional.of/1': ([a]) => present(a),
   'optional.none/0': () => ({ ...wrap('optional', CONSTANT), is: 'empty' }),
   'hasValue/1': ([a]) => hasValue(a),

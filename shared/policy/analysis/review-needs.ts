@@ -24,16 +24,16 @@ const OMITTED = 'the images that a Pod has already'
  * What a policy needs that no ImageReview carries. A review has a namespace, some annotations and
  * images, without the list that each is in; that of an update has only one group of the images.
  *
- * @param counting the names of the exceptions that count; all of them when absent
+ * @param enabled the names of the cluster's exceptions; all of them when absent
  */
-export function reviewNeeds(policy: CompiledPolicy, counting?: ReadonlySet<string>): ReviewNeeds {
+export function reviewNeeds(policy: CompiledPolicy, enabled?: ReadonlySet<string>): ReviewNeeds {
   const ofConstraints = constraintNeeds(policy.matchConstraints)
   if (ofConstraints === undefined) return { isAsked: false, needs: [] }
   const needs = new ExpressionNeeds(policy)
   // A policy that skips the review must skip the Pod; an exception for the review must cover the Pod.
   const isAskedByImages = needs.conditions('spec', policy.matchConditions, 'decreasing')
   for (const { name, matchConditions } of policy.exceptions) {
-    if (counting?.has(name) === false) continue
+    if (enabled?.has(name) === false) continue
     const varies = needs.conditions(`exception ${name}: spec`, matchConditions, 'increasing')
     if (varies) needs.names.set('exceptions', { ...CONSTANT, direction: 'unknown' })
   }

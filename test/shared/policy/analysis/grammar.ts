@@ -79,7 +79,8 @@ export const POD = grammar({
 })
 
 export const POD_PITFALLS = grammar({
-  bool: `$annotations[?'${KEY}'].hasValue(); $annotations['${KEY}'] == 'a'; has($spec.initContainers)`,
+  // Not `$annotations[?key]`, which is accepted on purpose although it fails without annotations.
+  bool: `'${KEY}' in $annotations; $annotations['${KEY}'] == 'a'; has($spec.initContainers)`,
   annotations: `
     object.metadata.annotations; object.metadata.?annotations.value()
     object.metadata.?annotations.orValue({}); $bool ? $annotations : {'${KEY}': 'a'}`,

@@ -40,6 +40,8 @@ describe('validations that an ImageReview decides', () => {
     `cel.bind(all, images.containers + images.initContainers, all.all(image, ${SIGNED}))`,
     `object != null && object.kind == 'Pod' && request.kind.kind == 'Pod' && has(object.spec.containers)`,
     `request.namespace == 'shop' || object.metadata.namespace == 'shop'`,
+    `object.metadata.annotations[?'a.image-policy.k8s.io/b'].orValue('') == 'break-glass'`,
+    `!object.metadata.annotations[?'a.image-policy.k8s.io/b'].hasValue()`,
     `object.metadata.annotations['mycluster.image-policy.k8s.io/ticket'] == 'break-glass'`,
     `!has(object.metadata.annotations) || !('a.image-policy.k8s.io/b' in object.metadata.annotations)`,
     `!(has(object.metadata.annotations) && 'a.image-policy.k8s.io/b' in object.metadata.annotations) || images.containers.size() < 3`,

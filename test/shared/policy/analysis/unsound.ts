@@ -1,5 +1,4 @@
 import type { ROLES } from './counterexamples.ts'
-import { KEY } from './grammar.ts'
 
 const V = `verifyImageSignatures('a', [])`
 /** An error for an image without a tag. */
@@ -21,11 +20,6 @@ export const UNSOUND: readonly [string, keyof typeof ROLES, string][] = [
     'value() fails for a list that the Pod lacks',
     'validation',
     'size(object.spec.?initContainers.value()) < 5',
-  ],
-  [
-    'an optional key fails for a Pod without annotations',
-    'validation',
-    `!object.metadata.annotations[?'${KEY}'].hasValue()`,
   ],
   [
     'an image of another list absorbs the error of a test',
