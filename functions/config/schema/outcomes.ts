@@ -1,4 +1,4 @@
-import { MAX_SEAL_TTL_MS } from '#shared/limits/seal.ts'
+import { MAX_SEAL_TTL_MS, SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import type { Schema } from '../json-schema.ts'
 import { ENV_NAME } from './values.ts'
 
@@ -53,7 +53,7 @@ export const OUTCOMES = {
       description: 'How long a seal is valid. Both phases of one request take less than a minute.',
       minimum: 10,
       maximum: MAX_SEAL_TTL_MS / 1000,
-      default: 120,
+      default: SEAL_TTL_MS / 1000,
     },
     onMissing: {
       type: 'string',
