@@ -54,7 +54,7 @@ describeCluster('changes to a running installation', () => {
     await stage.install(named('signed'))
     const stale = await project.webhooks()
     const { stdout } = await project.countersign('tokens rotate --cluster prod-eu -o json')
-    workspace.write('token.txt', JSON.parse(stdout).token)
+    workspace.write('cluster.token', JSON.parse(stdout).token)
     await underLoad(
       project.deploy,
       apply,
