@@ -384,6 +384,14 @@ describe('an image signed with a key in KMS', () => {
       ...(algorithm === undefined ? {} : { algorithm }),
     })
 
+  const signingKeys = new Map<string, ReturnType<typeof kms.createKey>>()
+  /** One key per spec for the tests that do not change it: generating an RSA key takes seconds. */
+  function signingKey(spec: string) {
+    const key = signingKeys.get(spec) ?? kms.createKey({ spec, usage: 'SIGN_VERIFY' })
+    signingKeys.set(spec, key)
+    return key
+  }
+
   test.each([
     'ECC_NIST_P256',
     'ECC_NIST_P384',
@@ -393,7 +401,7 @@ describe('an image signed with a key in KMS', () => {
     'RSA_4096',
     'ECC_NIST_EDWARDS25519',
   ])('of spec %s is verified in every layout with one call to KMS', async (spec) => {
-    const { arn } = await kms.createKey({ spec, usage: 'SIGN_VERIFY' })
+    const { arn } = await signingKey(spec)
     const signer = await signerOf(arn)
     const attestor = await attestorOf(arn)
     const keys = keysOf()
@@ -432,7 +440,7 @@ describe('an image signed with a key in KMS', () => {
     { spec: 'ECC_NIST_P521', verified: ['sha512'] },
     { spec: 'ECC_NIST_EDWARDS25519', verified: ['sha256', 'sha384', 'sha512'] },
   ])('of spec $spec is verified with hashAlgorithm $verified only', async ({ spec, verified }) => {
-    const { arn } = await kms.createKey({ spec, usage: 'SIGN_VERIFY' })
+    const { arn } = await signingKey(spec)
     const image = await stage.image()
     await signImage(stage.target, image, [await signerOf(arn)], 'tag')
     const keys = keysOf()
@@ -445,7 +453,7 @@ describe('an image signed with a key in KMS', () => {
   test.each(['RSA_2048', 'RSA_3072', 'RSA_4096'])(
     'of spec %s is verified under every algorithm of the key, here and by KMS',
     async (spec) => {
-      const { arn, algorithms } = await kms.createKey({ spec, usage: 'SIGN_VERIFY' })
+      const { arn, algorithms } = await signingKey(spec)
       const keys = keysOf({ verifyRemotely: true })
       expect(algorithms).toHaveLength(6)
       for (const algorithm of algorithms) {
