@@ -36,7 +36,7 @@ function faultOf(value: unknown): AdmissionError {
 describe('parseImageReview', () => {
   test.each<[string, unknown, ReturnType<typeof parseImageReview>]>([
     [
-      'a review as an API server sends it, duplicates and all (REV-01)',
+      'a review as an API server sends it, duplicates and all',
       {
         containers: [{ image: 'a:1' }, { image: 'b@sha256:00' }, { image: 'a:1' }],
         annotations: { 'mycluster.image-policy.k8s.io/ticket': '1' },
@@ -61,7 +61,7 @@ describe('parseImageReview', () => {
       { images: ['a'], annotations: {} },
     ],
     [
-      'annotations without the part that an API server sends them by, which are left out (REV-02)',
+      'annotations without the part that an API server sends them by, which are left out',
       {
         annotations: {
           'mycluster.image-policy.k8s.io/ticket': '1',

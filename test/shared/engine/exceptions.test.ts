@@ -77,7 +77,7 @@ describe('a total exception', () => {
   test.each([
     { name: 'before', order: [0, 1] },
     { name: 'behind', order: [1, 0] },
-  ])('wins $name one that is about other images (IVP-05)', async ({ order }) => {
+  ])('wins $name one that is about other images', async ({ order }) => {
     const files = [
       exceptionText({}, { name: 'total' }),
       exceptionText({ images: [signed.tagged] }, { name: 'partial' }),
@@ -191,7 +191,7 @@ describe('an exception for images', () => {
   const texts = (images: string[]) => [policyText(world.keys), exceptionText({ images })]
   const DENIED = 'Policy signed failed: every image must be signed'
 
-  test('lets its image in and no other; both are pinned (IVP-04)', async () => {
+  test('lets its image in and no other; both are pinned', async () => {
     const engine = await world.engine(texts([excused.tagged]))
     const only = await admit(engine, podWith([excused.tagged]))
     expect(only.validated.allowed).toBe(true)

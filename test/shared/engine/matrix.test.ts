@@ -129,7 +129,7 @@ describe('operations', () => {
     expect([same.allowed, world.registry.requests]).toEqual([true, []])
   })
 
-  test('DELETE is about the old object, and never has a patch (IVP-14)', async () => {
+  test('DELETE is about the old object, and never has a patch', async () => {
     const oldObject = podWith([unsigned.tagged])
     const spec = { operations: 'DELETE' }
     for (const [validations, allowed] of [
@@ -210,7 +210,7 @@ test.each([
     annotations: { keep: 'me', 'with/slash~tilde': 'x' },
     kept: { keep: 'me', 'with/slash~tilde': 'x' },
   },
-])('the patch applies to an object with $name (IVP-13)', async ({ annotations, kept }) => {
+])('the patch applies to an object with $name', async ({ annotations, kept }) => {
   const call = await door([about('pods')])
   const metadata = { name: 'web', namespace: 'shop', ...(annotations && { annotations }) }
   const object = podWith([signed.tagged], metadata)
@@ -241,7 +241,7 @@ describe('subresources', () => {
   const DEPLOYMENTS = { group: 'apps', version: 'v1', resource: 'deployments' }
 
   test.each(['verify', 'deny'] as const)(
-    'an unsigned debug container is denied whatever stale annotation the Pod has (IVP-02, onMissing: %s)',
+    'an unsigned debug container is denied whatever stale annotation the Pod has (onMissing: %s)',
     async (onMissing) => {
       const call = await door([about('pods, pods/ephemeralcontainers')], {
         outcomes: { onMissing, lifetimeMs: 120_000 },
@@ -418,7 +418,7 @@ describe('routes', () => {
     { route: 'nivpol/validate', namespace: undefined, says: undefined },
     { route: 'nivpol/validate/other', namespace: 'team-a', says: notLoaded('other') },
     { route: 'ivpol/validate/unknown', namespace: 'team-a', says: notLoaded('unknown') },
-  ])('$route in $namespace: $says (IVP-11)', async ({ route, namespace, says }) => {
+  ])('$route in $namespace: $says', async ({ route, namespace, says }) => {
     const call = await door(texts())
     const answer = await call(route, podIn(namespace))
     expect([answer.allowed, answer.status?.message]).toEqual([says === undefined, says])
@@ -494,7 +494,7 @@ describe('required', () => {
     { name: 'is met by another policy', images: () => [signed.tagged], met: true },
     { name: 'names what nobody checked', images: () => [unsigned.tagged], met: false },
     { name: 'looks at every image', images: () => [signed.tagged, unsigned.tagged], met: false },
-  ])('$name, in any order of policies (IVP-07)', async ({ images, met }) => {
+  ])('$name, in any order of policies', async ({ images, met }) => {
     const expected = met
       ? undefined
       : `Policy noop failed: image ${unsigned.tagged} is not verified: no policy performed a signature or attestation check on it`
@@ -517,7 +517,7 @@ describe('required', () => {
   })
 })
 
-test('one gone image costs no other its digest, and denies (IVP-08)', async () => {
+test('one gone image costs no other its digest, and denies', async () => {
   const gone = signed.tagged.replace('shop/signed', 'shop/gone')
   const text = policyText(world.keys, {
     name: 'pin',

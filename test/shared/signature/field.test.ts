@@ -47,7 +47,7 @@ async function count(image: SignedImage, fields?: Fields, where = stage): Promis
   return status === 'verified' ? 1 : 0
 }
 
-test('IMG-04: a signature of another image under the tag of this one', async () => {
+test('a signature of another image under the tag of this one', async () => {
   const [image, other] = [await stage.image(), await stage.image()]
   const { digest } = image.descriptor
   await pushSignatureTag(stage.target, digest, [await tagLayer(other, k1)])
@@ -56,13 +56,13 @@ test('IMG-04: a signature of another image under the tag of this one', async () 
   expect(await count(image)).toBe(1)
 })
 
-test('IMG-05: another name in the payload, as of a mirrored image', async () => {
+test('another name in the payload, as of a mirrored image', async () => {
   const image = await stage.image()
   await signImage(stage.target, { ...image, reference: 'registry.test/app' }, [k1], 'tag')
   expect(await count(image)).toBe(1)
 })
 
-test('IMG-07: annotations that were signed, and those of the layer', async () => {
+test('annotations that were signed, and those of the layer', async () => {
   const [signed, beside] = [await stage.image(), await stage.image()]
   const annotations = { stage: 'ci' }
   await signImage(stage.target, { ...signed, annotations }, [k1], 'tag')
@@ -74,7 +74,7 @@ test('IMG-07: annotations that were signed, and those of the layer', async () =>
   ])
 })
 
-describe('IMG-08: a registry without the referrers API', () => {
+describe('a registry without the referrers API', () => {
   test.each([
     { name: 'finds bundles by the fallback tag', type: undefined },
     { name: 'finds them where older writers left the type out', type: null },
@@ -105,14 +105,14 @@ describe('IMG-08: a registry without the referrers API', () => {
   })
 })
 
-describe('IMG-10: keys that hash by their curve', () => {
+describe('keys that hash by their curve', () => {
   const HASHES = ['sha256', 'sha384', 'sha512'] as const
   test.each([
     ['P-256', 'sha256'],
     ['P-384', 'sha384'],
     ['P-521', 'sha512'],
   ] as const)('%s verifies with %s only', async (kind, own: HashAlgorithm) => {
-    const { privateKey, publicKey } = keyPair(kind, 'IMG-10')
+    const { privateKey, publicKey } = keyPair(kind, 'by curve')
     const image = await stage.image()
     await signImage(stage.target, image, [localSigner(privateKey, own)], 'tag')
     const counts = []
@@ -124,7 +124,7 @@ describe('IMG-10: keys that hash by their curve', () => {
   })
 })
 
-test('IMG-13: an index is signed, and not the manifest of its platform', async () => {
+test('an index is signed, and not the manifest of its platform', async () => {
   const child = await stage.image()
   const index = {
     schemaVersion: 2,
@@ -137,7 +137,7 @@ test('IMG-13: an index is signed, and not the manifest of its platform', async (
   expect([await count(image), await count(child)]).toEqual([1, 0])
 })
 
-describe('IMG-14: a provenance that the policy takes for a signature', () => {
+describe('a provenance that the policy takes for a signature', () => {
   const PROVENANCE = 'https://slsa.dev/provenance/v1'
   const other = { name: 'x', digest: { sha256: 'c'.repeat(64) } }
   const about = ({ descriptor }: SignedImage) => ({
@@ -178,7 +178,7 @@ describe('IMG-14: a provenance that the policy takes for a signature', () => {
   })
 })
 
-describe('IMG-16: material inside the artifact is no key', () => {
+describe('material inside the artifact is no key', () => {
   const identity = () =>
     createKeylessAttestor({
       name: 'k1',
@@ -214,7 +214,7 @@ describe('IMG-16: material inside the artifact is no key', () => {
   })
 })
 
-describe('IMG-17: a log entry has to be about this very signature', () => {
+describe('a log entry has to be about this very signature', () => {
   const other = utf8('another payload')
   test.each<{
     name: string

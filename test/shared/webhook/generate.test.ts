@@ -93,7 +93,7 @@ describe('generateWebhooks', () => {
       spec: { webhookConfiguration: { timeoutSeconds: 7 } },
     },
   ])(
-    'WHK-01: controllers are covered alike by cluster and namespaced policies: $name',
+    'controllers are covered alike by cluster and namespaced policies: $name',
     async ({ spec }) => {
       const { validating, mutating } = await generated([
         { name: 'c', spec },
@@ -108,7 +108,7 @@ describe('generateWebhooks', () => {
     },
   )
 
-  test('WHK-01: with controllers listed only those are added', async () => {
+  test('with controllers listed only those are added', async () => {
     const spec = {
       matchConditions: [CONDITION],
       autogen: { podControllers: { controllers: ['deployments'] } },
@@ -118,7 +118,7 @@ describe('generateWebhooks', () => {
   })
 
   test.each(['countersign.dev', 'kyverno.svc'])(
-    'WHK-02: no two webhooks of a configuration have one name, below %s',
+    'no two webhooks of a configuration have one name, below %s',
     async (baseName) => {
       const fine = { webhookConfiguration: { timeoutSeconds: 3 } }
       const documents = [
@@ -142,7 +142,7 @@ describe('generateWebhooks', () => {
     },
   )
 
-  test('WHK-04: a namespaced policy is pinned to its namespace and a cluster policy keeps its selector, both before the global one', async () => {
+  test('a namespaced policy is pinned to its namespace and a cluster policy keeps its selector, both before the global one', async () => {
     const NOT_SYSTEM = {
       key: 'kubernetes.io/metadata.name',
       operator: 'NotIn' as const,
@@ -172,7 +172,7 @@ describe('generateWebhooks', () => {
     ])
   })
 
-  describe('WHK-05: order', () => {
+  describe('order', () => {
     let policies: CompiledPolicy[]
     beforeAll(async () => {
       const fine = { matchConditions: [CONDITION] }
@@ -227,7 +227,7 @@ describe('generateWebhooks', () => {
     })
   })
 
-  test('WHK-07: namespaceObject stays with the function, by the syntax tree and not by the text', async () => {
+  test('namespaceObject stays with the function, by the syntax tree and not by the text', async () => {
     const { validating, notes } = await generated([
       {
         spec: {
@@ -256,7 +256,7 @@ describe('generateWebhooks', () => {
     ])
   })
 
-  test('WHK-08: conditions about controllers are rewritten on the syntax tree', async () => {
+  test('conditions about controllers are rewritten on the syntax tree', async () => {
     const { validating } = await generated([
       {
         spec: {
@@ -286,7 +286,7 @@ describe('generateWebhooks', () => {
   })
 
   test.each(['countersign.dev', 'kyverno.svc'])(
-    'WHK-10: the mutating webhook repeats its twin and says that it is called again, below %s',
+    'the mutating webhook repeats its twin and says that it is called again, below %s',
     async (baseName) => {
       const spec = {
         matchConstraints: {
@@ -440,7 +440,7 @@ describe('generateWebhooks', () => {
       autogen: false,
     },
     { name: 'every version', constraints: constraint({}, { apiVersions: ['*'] }), autogen: false },
-  ])('WHK-11: controllers with $name: $autogen', async ({ constraints, autogen }) => {
+  ])('controllers with $name: $autogen', async ({ constraints, autogen }) => {
     const { validating } = await generated([{ spec: { matchConstraints: constraints } }])
     expect(validating[0]?.rules.some(({ apiGroups }) => apiGroups.includes('apps'))).toBe(autogen)
   })

@@ -15,7 +15,7 @@ import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 
 const bytesOf = (value: unknown) => utf8(JSON.stringify(value))
 
-describe('materialsOf', () => {
+describe('authoritiesOf', () => {
   test('names everything of a trusted root, and ends a chain with the first of its certificates', () => {
     const world = new SigstoreWorld()
     const id = expect.stringMatching(/^[0-9a-f]{16}$/)

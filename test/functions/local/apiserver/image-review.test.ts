@@ -92,7 +92,7 @@ const create = (object: JsonObject = POD, more: Partial<Submission> = {}): Submi
 
 const specIn = (body: string | undefined) => JSON.parse(body ?? '{}').spec
 
-describe('which images are asked about (REV-01)', () => {
+describe('which images are asked about', () => {
   test('the body of a Pod, to the letter', async () => {
     await apiServer().admit(create())
     expect(bodies).toEqual([
@@ -132,7 +132,7 @@ describe('which images are asked about (REV-01)', () => {
     expect(asked).toEqual(images === undefined ? [] : [images])
   })
 
-  test('with annotations whose keys hold the part, in the order of their keys (REV-02)', async () => {
+  test('with annotations whose keys hold the part, in the order of their keys', async () => {
     const annotations = {
       'mycluster.image-policy.k8s.io/ticket': '1',
       'image-policy.k8s.io/x': '2',
@@ -155,7 +155,7 @@ const forbidden = (text: string) => ({
   message: `pods "web" is forbidden: ${text}`,
 })
 
-describe('what answers mean (REV-02)', () => {
+describe('what answers mean', () => {
   test.each<[string, object | string | undefined, object]>([
     ['a yes', saying({ allowed: true }), { allowed: true, code: 0, message: '' }],
     [

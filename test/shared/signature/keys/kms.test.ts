@@ -433,7 +433,7 @@ describe('an image signed with a key in KMS', () => {
     }
   })
 
-  // IMG-10: a curve has one hash in KMS, and the policy may only name that.
+  // A curve has one hash in KMS, and the policy may only name that.
   test.each([
     { spec: 'ECC_NIST_P256', verified: ['sha256'] },
     { spec: 'ECC_NIST_P384', verified: ['sha384'] },
@@ -468,7 +468,7 @@ describe('an image signed with a key in KMS', () => {
     },
   )
 
-  // IMG-11: every spelling of the sigstore client but the malformed one.
+  // Every spelling of the sigstore client but the malformed one.
   test.each([
     { form: 'key ARN', of: (arn: string) => arn },
     { form: 'alias ARN', of: (arn: string) => arn.replace(/key\/.*/, 'alias/team/img-11') },
