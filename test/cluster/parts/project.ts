@@ -76,7 +76,7 @@ export function createProject(
         ],
       }
       workspace.write('ca.pem', ca)
-      workspace.write('token.txt', token)
+      workspace.write('cluster.token', token)
       workspace.write('countersign.yaml', stringify(config))
       workspace.write('policies/all.yaml', policies.map((each) => stringify(each)).join('---\n'))
     },
@@ -93,7 +93,7 @@ export function createProject(
 
     /** What `countersign webhooks` prints. */
     async webhooks(flags = ''): Promise<string> {
-      return (await countersign(`webhooks --cluster prod-eu --token-file token.txt ${flags}`))
+      return (await countersign(`webhooks --cluster prod-eu --token-file cluster.token ${flags}`))
         .stdout
     },
   }
