@@ -35,6 +35,19 @@ beforeEach(async () => {
 })
 afterEach(() => store.close())
 
+/** Holds calls back until so many are waiting, or the first could end before the last has begun. */
+function together(count: number): Pick<Platform, 'fetch'> {
+  const waiting: (() => void)[] = []
+  return {
+    async fetch(url, init) {
+      await new Promise<void>((resolve) => {
+        if (waiting.push(resolve) >= count) for (const release of waiting) release()
+      })
+      return fetch(url, init)
+    },
+  }
+}
+
 /** An isolate whose build forbids `built`, in a world whose time the test moves. */
 async function isolate(bundle: object = {}, changes: Partial<Platform> = {}, members: object = {}) {
   const config = configWith({ url: `${store.url}${PLACE}` }, KEY, bundle, members)
@@ -189,7 +202,7 @@ describe('a function that has just started', () => {
   })
 
   test('looks for each of the reviews that come at once: none waits for what another one began', async () => {
-    const { put, said } = await isolate()
+    const { put, said } = await isolate({}, together(3))
     await put('stored')
     const answers = await Promise.all(['stored', 'stored', 'stored'].map(said))
     expect(answers).toEqual([denied('stored'), denied('stored'), denied('stored')])
@@ -201,7 +214,7 @@ describe('requests that come at once to a function that has just started', () =>
   const many = Array.from({ length: 12 }, () => 'stored')
 
   test('look a few times, however many they are, and all are answered by what was found', async () => {
-    const { put, said, told } = await isolate()
+    const { put, said, told } = await isolate({}, together(MAX_POLICY_BUNDLE_REFRESHES))
     await put('stored')
     expect(await Promise.all(many.map(said))).toEqual(many.map(() => denied('stored')))
     expect(store.requests).toHaveLength(MAX_POLICY_BUNDLE_REFRESHES)
