@@ -32,7 +32,7 @@ describe('build --pin-keys', () => {
   beforeAll(async () => {
     emulator = await startKms()
     world = await createUnbuiltWorld(emulator)
-    kms = createAwsKms({ credentials })
+    kms = createAwsKms({ callTimeoutMs: 20_000, credentials })
   }, 120_000)
   afterAll(async () => {
     await world?.close()

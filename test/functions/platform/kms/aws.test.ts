@@ -25,7 +25,7 @@ afterEach(() => kms.fail(undefined))
 afterAll(() => kms.close())
 
 const portOf = (options: AwsKmsOptions = {}) =>
-  createAwsKms({ credentials: CREDENTIALS, ...options })
+  createAwsKms({ callTimeoutMs: 20_000, credentials: CREDENTIALS, ...options })
 const keyOf = (keyId: string): KmsKey => ({ keyId, region: kms.region, endpoint: kms.url })
 const made = (spec: string, usage: string) => kms.createKey({ spec, usage })
 
@@ -83,6 +83,7 @@ describe('createAwsKms', () => {
   test('takes credentials from a function, and the endpoint of a region from the operator', async () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const port = createAwsKms({
+      callTimeoutMs: 20_000,
       credentials: async () => CREDENTIALS,
       endpointFor: (region) => (region === kms.region ? kms.url : undefined),
     })

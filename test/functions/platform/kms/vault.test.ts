@@ -24,7 +24,7 @@ afterEach(() => vault.fail(undefined))
 afterAll(() => vault.close())
 
 const portOf = (options: Partial<VaultOptions> = {}) =>
-  createVault({ fetch, token: () => TOKEN, ...options })
+  createVault({ callTimeoutMs: 20_000, fetch, token: () => TOKEN, ...options })
 const keyOf = (name = 'release'): VaultKey => ({
   name,
   address: vault.url,

@@ -241,7 +241,7 @@ describe('an image signed with a key in Vault', () => {
   const keysOf = (options: Partial<KmsKeysOptions> = {}) =>
     createKmsKeys({
       port: NO_KMS,
-      vaultPort: createVault({ fetch, token: () => vault.token }),
+      vaultPort: createVault({ callTimeoutMs: 20_000, fetch, token: () => vault.token }),
       vault: { address: vault.url },
       now: () => clock,
       ...options,

@@ -362,7 +362,7 @@ describe('an image signed with a key in KMS', () => {
 
   const keysOf = (options: Partial<KmsKeysOptions> = {}) =>
     createKmsKeys({
-      port: createAwsKms({ credentials: CREDENTIALS }),
+      port: createAwsKms({ callTimeoutMs: 20_000, credentials: CREDENTIALS }),
       now: () => clock,
       region: kms.region,
       endpoints: [kms.url],
@@ -478,7 +478,11 @@ describe('an image signed with a key in KMS', () => {
     const { arn } = await img11()
     const image = await stage.image()
     await signImage(stage.target, image, [await signerOf(arn)], 'tag')
-    const port = createAwsKms({ credentials: CREDENTIALS, endpointFor: () => kms.url })
+    const port = createAwsKms({
+      callTimeoutMs: 20_000,
+      credentials: CREDENTIALS,
+      endpointFor: () => kms.url,
+    })
     for (const text of [reference(of(arn)), `awskms:///${of(arn)}`]) {
       const attestor = await createCosignKeyAttestor({ name: 'release', kms: text })
       const verification = await stage.verify(image, attestor, { kms: keysOf({ port }) })
@@ -523,6 +527,7 @@ describe('an image signed with a key in KMS', () => {
     })
     afterAll(() => elsewhere.close())
     const port = createAwsKms({
+      callTimeoutMs: 20_000,
       credentials: CREDENTIALS,
       endpointFor: (region) => (region === far ? elsewhere.url : kms.url),
     })
