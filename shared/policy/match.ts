@@ -47,7 +47,8 @@ function matchesOperation(operations: readonly string[], operation: Operation): 
   return hasOrAll(operations, operation)
 }
 
-function hasOrAll(entries: readonly string[], value: string): boolean {
+/** True when a rule's list has the value or `*`. */
+export function hasOrAll(entries: readonly string[], value: string): boolean {
   return entries.includes('*') || entries.includes(value)
 }
 

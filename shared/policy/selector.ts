@@ -45,7 +45,7 @@ export function matchesObject(
   selector: LabelSelector | undefined,
   request: AdmissionRequest,
 ): boolean {
-  if (selector === undefined || isEmpty(selector)) return true
+  if (selector === undefined || selectsAll(selector)) return true
   return [request.object, request.oldObject].some((object) => {
     const labels = labelsOf(object)
     return labels !== undefined && matchesLabels(selector, labels)
@@ -62,7 +62,7 @@ export function matchesNamespace(
   request: AdmissionRequest,
   labels?: Labels,
 ): boolean | undefined {
-  if (selector === undefined || isEmpty(selector)) return true
+  if (selector === undefined || selectsAll(selector)) return true
   const name = namespaceOf(request)
   if (name === undefined) return true
   const known = (isNamespace(request) ? ownLabels(request) : undefined) ?? labels
@@ -103,7 +103,8 @@ export function isNamespace({ resource }: AdmissionRequest): boolean {
   return resource.group === '' && resource.resource === 'namespaces'
 }
 
-function isEmpty(selector: LabelSelector): boolean {
+/** True for a selector that is absent or has no terms. */
+export function selectsAll(selector: LabelSelector = {}): boolean {
   return (
     Object.keys(selector.matchLabels ?? {}).length === 0 &&
     (selector.matchExpressions ?? []).length === 0

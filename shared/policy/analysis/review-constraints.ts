@@ -1,3 +1,5 @@
+import { hasOrAll } from '../match.ts'
+import { selectsAll } from '../selector.ts'
 import type { MatchConstraints, ResourceRule } from '../types.ts'
 import type { Group } from './groups.ts'
 
@@ -36,9 +38,7 @@ export function constraintNeeds(constraints: MatchConstraints): ReviewNeed[] | u
   )
   if (!coversAll(resourceRules, CREATION)) named.unshift(first)
   const needs = named.map((rule) => need(`${rule}.resourceNames`, 'names of Pods'))
-  const { matchLabels = {}, matchExpressions = [] } = objectSelector ?? {}
-  const hasSelector = Object.keys(matchLabels).length + matchExpressions.length > 0
-  return hasSelector ? [...needs, need('objectSelector', 'labels of Pods')] : needs
+  return selectsAll(objectSelector) ? needs : [...needs, need('objectSelector', 'labels of Pods')]
 }
 
 /** The groups of images that are left out of the review of some update that the constraints match. */
@@ -57,13 +57,12 @@ function coversAll(rules: readonly ResourceRule[], request: Reviewed): boolean {
 }
 
 function isAbout(rule: ResourceRule, { operation, resource }: Reviewed): boolean {
-  const has = (list: readonly string[], item: string) => list.includes('*') || list.includes(item)
   const [, subresource = ''] = resource.split('/')
   return (
     rule.scope !== 'Cluster' &&
-    has(rule.apiGroups, '') &&
-    has(rule.apiVersions, 'v1') &&
-    has(rule.operations, operation) &&
+    hasOrAll(rule.apiGroups, '') &&
+    hasOrAll(rule.apiVersions, 'v1') &&
+    hasOrAll(rule.operations, operation) &&
     rule.resources.some((entry) => {
       const [of, sub = ''] = entry.split('/')
       return (of === '*' || of === 'pods') && (sub === '*' || sub === subresource)

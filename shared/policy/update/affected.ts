@@ -5,6 +5,7 @@ import type { CheckedExpression } from '../../cel/types.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
+import { selectsAll } from '../selector.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** A field path into the object; empty for the whole object. */
@@ -72,8 +73,7 @@ function readsOf(prepared: PreparedPolicy): Reads {
 
 /** True for a policy whose object selector leaves anything out. */
 export function selectsObjects({ matchConstraints }: CompiledPolicy): boolean {
-  const { matchLabels = {}, matchExpressions = [] } = matchConstraints.objectSelector ?? {}
-  return Object.keys(matchLabels).length + matchExpressions.length > 0
+  return !selectsAll(matchConstraints.objectSelector)
 }
 
 function readBy(expressions: readonly { expression: CheckedExpression }[]): Path[] {
