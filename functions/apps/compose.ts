@@ -34,9 +34,9 @@ export function compose(
   if (missing.length > 0) log({ level: 'error', event: 'start', missingVariables: missing })
   const audited = config.clusters.flatMap(({ name, mode }) => (mode === 'audit' ? [name] : []))
   if (audited.length > 0) log({ level: 'warn', event: 'audit-mode', clusters: audited })
-  const assemble = assembly(config, platform, live)
+  const assemble = assembly(config, platform, flows, live)
   return config.policyBundle === undefined
-    ? assemble(deployment, flows)
+    ? assemble(deployment)
     : followBundles({ deployment, platform, flows, assemble })
 }
 
@@ -44,7 +44,7 @@ export function compose(
  * Returns an app factory. Its apps share everything that is independent of policies: connections,
  * logins, keys and queued events.
  */
-function assembly(config: Config, platform: Platform, live: LiveLoader): Assemble {
+function assembly(config: Config, platform: Platform, flows: Flows, live: LiveLoader): Assemble {
   const { now = Date.now, log, hash, maxBodyBytes } = platform
   const kms = kmsFrom(platform)
   const keyRing = keyRingFrom(config, platform, kms)
@@ -54,7 +54,7 @@ function assembly(config: Config, platform: Platform, live: LiveLoader): Assembl
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
   const loaded = new WeakMap<Config['kms'], Live>()
   let context: ContextPorts | undefined
-  return ({ config, policies, hash: id }, flows) => {
+  return ({ config, policies, hash: id }) => {
     const isolate = createIsolate({
       policies,
       live: async () => {

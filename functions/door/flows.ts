@@ -11,4 +11,4 @@ export type Flows = { [P in Phase]?: (isolate: Isolate) => Engine[P] } & {
 }
 
 /** Builds the app for a deployment. Apps from the same factory share policy-independent state. */
-export type Assemble = (deployment: Deployment, flows: Flows) => App
+export type Assemble = (deployment: Deployment) => App

@@ -71,11 +71,11 @@ class PolicyKeeper implements Keeper {
   #initialStarts: number[] = []
 
   constructor(options: FollowOptions, settings: PolicyBundleConfig) {
-    const { deployment, platform, flows, assemble } = options
+    const { deployment, platform, assemble } = options
     this.#options = options
     this.#settings = settings
     this.#key = bundleKey(settings, deployment.config, platform)
-    this.#embedded = assemble(deployment, flows)
+    this.#embedded = assemble(deployment)
     this.#now = platform.now ?? Date.now
     this.#confirmedAt = this.#now()
   }
@@ -193,7 +193,7 @@ class PolicyKeeper implements Keeper {
 
   /** Fetches and checks the policy bundle and builds its app. Undefined if it is already in use. */
   async #fetchNewer(signal: AbortSignal): Promise<InUse | undefined> {
-    const { deployment, platform, flows, assemble } = this.#options
+    const { deployment, platform, assemble } = this.#options
     const { config } = deployment
     const known = this.#inUse
     const fetched = await fetchBundle(this.#settings, known?.etag, { config, platform, signal })
@@ -210,7 +210,7 @@ class PolicyKeeper implements Keeper {
       return undefined
     }
     signal.throwIfAborted()
-    return { accepted, app: assemble(accepted.deployment, flows), etag: fetched.etag }
+    return { accepted, app: assemble(accepted.deployment), etag: fetched.etag }
   }
 
   /**
