@@ -52,7 +52,7 @@ function anchorsOf(page: string): string[] {
   )
 }
 
-const MAX_CELL_CHARS = 200
+export const MAX_CELL_CHARS = 200
 const BLOCK = /^\s*(?:$|#|\||<|[-*] |\d+\. )/
 
 /** Lines of a page that continue the line before them, and table cells as long as a paragraph. */
