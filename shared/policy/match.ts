@@ -1,4 +1,5 @@
-import type { AdmissionRequest, Operation } from '../admission/types.ts'
+import { ruleMismatch } from '../admission/rule.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
 import { getOwn, isJsonObject } from '../json.ts'
 import { isNamespace, matchesNamespace, matchesObject } from './selector.ts'
 import type { MatchConstraints, ResourceRule } from './types.ts'
@@ -25,42 +26,14 @@ export function matchesConstraints(
 
 /** Scope, operation, group, version, resource and name must all match, as in the API server. */
 function matchesRule(rule: ResourceRule, request: AdmissionRequest): boolean {
-  const { group, version } = request.resource
-  return (
-    matchesScope(rule.scope, request) &&
-    matchesOperation(rule.operations, request.operation) &&
-    hasOrAll(rule.apiGroups, group) &&
-    hasOrAll(rule.apiVersions, version) &&
-    rule.resources.some((entry) => matchesResource(entry, request)) &&
-    matchesName(rule.resourceNames, request)
-  )
-}
-
-/** Core `namespaces` are cluster-scoped although their requests carry a namespace. */
-function matchesScope(scope: ResourceRule['scope'], request: AdmissionRequest): boolean {
-  if (scope === undefined || scope === '*') return true
-  const isNamespaced = !isNamespace(request) && (request.namespace ?? '') !== ''
-  return isNamespaced === (scope === 'Namespaced')
-}
-
-function matchesOperation(operations: readonly string[], operation: Operation): boolean {
-  return hasOrAll(operations, operation)
-}
-
-/** True when a rule's list has the value or `*`. */
-export function hasOrAll(entries: readonly string[], value: string): boolean {
-  return entries.includes('*') || entries.includes(value)
-}
-
-/** `pods` is no subresource, `pods/*` is pods and all of them, `*` every resource without one, `*` with `/*` everything. */
-function matchesResource(entry: string, request: AdmissionRequest): boolean {
-  const slash = entry.indexOf('/')
-  const resource = slash < 0 ? entry : entry.slice(0, slash)
-  const subresource = slash < 0 ? '' : entry.slice(slash + 1)
-  return (
-    (resource === '*' || resource === request.resource.resource) &&
-    (subresource === '*' || subresource === (request.subResource ?? ''))
-  )
+  const target = {
+    ...request.resource,
+    operation: request.operation,
+    subresource: request.subResource ?? '',
+    // Core `namespaces` are cluster-scoped although their requests carry a namespace.
+    isNamespaced: !isNamespace(request) && (request.namespace ?? '') !== '',
+  }
+  return ruleMismatch(rule, target) === undefined && matchesName(rule.resourceNames, request)
 }
 
 /**

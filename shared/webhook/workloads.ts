@@ -1,3 +1,4 @@
+import { ruleMismatch } from '../admission/rule.ts'
 import type { ResourceRule } from '../policy/types.ts'
 
 /** A built-in resource that is a Pod or makes Pods. */
@@ -24,14 +25,8 @@ export function matchesWorkload(
   { group, resource }: Workload,
   operations: readonly string[] = ['CREATE', 'UPDATE'],
 ): boolean {
-  const has = (list: readonly string[], ...wanted: string[]) =>
-    list.some((each) => each === '*' || wanted.includes(each))
-  return rules.some(
-    (rule) =>
-      rule.scope !== 'Cluster' &&
-      has(rule.apiGroups, group) &&
-      has(rule.apiVersions, 'v1') &&
-      has(rule.operations, ...operations) &&
-      has(rule.resources, resource, `${resource}/*`, '*/*'),
+  const target = { group, version: 'v1', resource, subresource: '', isNamespaced: true }
+  return rules.some((rule) =>
+    operations.some((operation) => ruleMismatch(rule, { ...target, operation }) === undefined),
   )
 }

@@ -1,4 +1,4 @@
-import { hasOrAll } from '../match.ts'
+import { ruleMismatch } from '../../admission/rule.ts'
 import { selectsAll } from '../selector.ts'
 import type { MatchConstraints, ResourceRule } from '../types.ts'
 import type { Group } from './groups.ts'
@@ -58,14 +58,6 @@ function coversAll(rules: readonly ResourceRule[], request: Reviewed): boolean {
 
 function isAbout(rule: ResourceRule, { operation, resource }: Reviewed): boolean {
   const [, subresource = ''] = resource.split('/')
-  return (
-    rule.scope !== 'Cluster' &&
-    hasOrAll(rule.apiGroups, '') &&
-    hasOrAll(rule.apiVersions, 'v1') &&
-    hasOrAll(rule.operations, operation) &&
-    rule.resources.some((entry) => {
-      const [of, sub = ''] = entry.split('/')
-      return (of === '*' || of === 'pods') && (sub === '*' || sub === subresource)
-    })
-  )
+  const pods = { group: '', version: 'v1', resource: 'pods', isNamespaced: true }
+  return ruleMismatch(rule, { ...pods, operation, subresource }) === undefined
 }
