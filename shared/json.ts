@@ -56,6 +56,22 @@ export function setOwn(object: { [key: string]: JsonValue }, key: string, value:
   }
 }
 
+/** Deep equality of JSON values; the order of members does not count, `1` and `1.0` differ. */
+export function isJsonEqual(a: JsonValue, b: JsonValue): boolean {
+  if (a === b) return true
+  if (Array.isArray(a) && Array.isArray(b)) {
+    return a.length === b.length && a.every((item, index) => isJsonEqual(item, b[index] ?? null))
+  }
+  if (isJsonObject(a) && isJsonObject(b)) {
+    const keys = Object.keys(a)
+    return (
+      keys.length === Object.keys(b).length &&
+      keys.every((key) => Object.hasOwn(b, key) && isJsonEqual(a[key] ?? null, b[key] ?? null))
+    )
+  }
+  return a instanceof JsonDouble && b instanceof JsonDouble && a.value === b.value
+}
+
 /** A deep copy that shares nothing mutable with the original. */
 export function copyJson(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(copyJson)

@@ -3,6 +3,7 @@ import { unreachable } from '../errors.ts'
 import {
   copyJson,
   getOwn,
+  isJsonEqual,
   isJsonObject,
   type JsonObject,
   type JsonValue,
@@ -170,7 +171,7 @@ function test(document: Container, path: string, expected: JsonValue): void {
   }
   const found =
     target === undefined ? document : valueAt(target, `error in test for path: '${path}'`)
-  if (!isEqual(found ?? null, expected))
+  if (!isJsonEqual(found ?? null, expected))
     throw patchInvalid(`testing value ${path} failed: test failed`)
 }
 
@@ -206,22 +207,4 @@ function copy(document: Container, from: string, path: string, budget: CopyBudge
     )
   }
   return target.rebuild(inserted(target, copyJson(value), 'error while adding value during copy'))
-}
-
-/** Deep equality of JSON values; the order of members does not count, `1` and `1.0` differ. */
-function isEqual(a: JsonValue, b: JsonValue): boolean {
-  if (Array.isArray(a) && Array.isArray(b)) {
-    return a.length === b.length && a.every((item, index) => isEqual(item, b[index] ?? null))
-  }
-  if (isJsonObject(a) && isJsonObject(b)) {
-    const keys = Object.keys(a)
-    return (
-      keys.length === Object.keys(b).length &&
-      keys.every((key) => Object.hasOwn(b, key) && isEqual(a[key] ?? null, b[key] ?? null))
-    )
-  }
-  if (typeof a === 'object' || typeof b === 'object') {
-    return a !== null && b !== null ? stringifyJson(a) === stringifyJson(b) : a === b
-  }
-  return a === b
 }
