@@ -4,12 +4,14 @@
  */
 export const LAYERS: Readonly<Record<string, string>> = {
   shared:
-    '* limits yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < webhook report',
+    '* limits yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < chain < webhook report',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
   'shared/engine': 'facts < * existing hand-over messages',
+  'shared/chain':
+    '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   functions:
-    'deployment < platform < door < policy-bundle < apps < entries < disk < config < local < cli',
+    'deployment < platform < door < policy-bundle < apps < entries < disk < config < local < browser < cli',
 }
 
 /** Folders that only the command line runs: no deployed function imports them, not even their types. */
@@ -18,10 +20,12 @@ export const COMMAND_LINE_ONLY = [
   'shared/cel/release',
   'shared/policy/document',
   'shared/policy/compile',
+  'shared/chain',
   'shared/webhook',
   'functions/disk',
   'functions/config',
   'functions/local',
+  'functions/browser',
   'functions/cli',
 ]
 

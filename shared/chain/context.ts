@@ -1,0 +1,69 @@
+import type { Operation, UserInfo } from '../admission/types.ts'
+import type { JsonObject } from '../json.ts'
+import type { Catalog, ServedResource } from './catalog.ts'
+import { nameOf, stringAt } from './fields.ts'
+import { forbidden, type GroupResource, type StatusError } from './status.ts'
+import type { StepReport } from './trace.ts'
+
+/** What the cluster holds before the request. Objects are decoded and have their defaults. */
+export interface ClusterState {
+  /** The Kubernetes minor version. */
+  minor: number
+  catalog: Catalog
+  /** False if the cluster may hold more than was given, so that absence proves nothing. */
+  isComplete: boolean
+  /** `namespace` is empty for cluster-scoped objects. Objects are in the version they were given in. */
+  get(resource: GroupResource, namespace: string, name: string): JsonObject | undefined
+  /** Sorted by name; of all namespaces if none is named. */
+  list(resource: GroupResource, namespace?: string): readonly JsonObject[]
+}
+
+/** A request as admission plugins see it. Objects are never modified in place. */
+export interface RequestAttributes {
+  operation: Operation
+  resource: ServedResource
+  /** Empty for cluster-scoped objects; a Namespace has its own name here. */
+  namespace: string
+  /** Empty until `generateName` is resolved, and for a collection. */
+  name: string
+  user: UserInfo
+  dryRun: boolean
+  object: JsonObject | null
+  oldObject: JsonObject | null
+  options: JsonObject | null
+}
+
+/** What every stage may read and report during one request. */
+export interface ChainContext {
+  readonly cluster: ClusterState
+  /** Simulated time, in epoch milliseconds. */
+  now(): number
+  /** In [0, 1). */
+  random(): number
+  /** A Namespace. In an incomplete cluster, one that was not given is assumed to have no labels. */
+  namespace(name: string): JsonObject | undefined
+  /** Adds a step to the trace. A stage that refuses reports why before it throws. */
+  report(step: StepReport): void
+  /** Adds a `Warning` header. */
+  warn(text: string): void
+  /** Adds an audit annotation, unless the key is invalid or taken. */
+  annotate(key: string, value: string): void
+  /** Records a guess that the verdict rests on, and what input would replace it. */
+  assume(text: string): void
+}
+
+/** An in-tree admission plugin. Its methods refuse by throwing `StatusError`; the chain traces them. */
+export interface AdmissionPlugin {
+  name: string
+  /** The object to go on with, or undefined if the request is not this plugin's concern. */
+  mutate?(request: RequestAttributes, context: ChainContext): JsonObject | undefined
+  validate?(request: RequestAttributes, context: ChainContext): void | Promise<void>
+}
+
+/** The 403 of a plugin, which names an object by its `generateName` while it has no name. */
+export function forbiddenRequest(request: RequestAttributes, cause: string): StatusError {
+  const { name, object, resource } = request
+  const known = name || nameOf(object) || stringAt(object, 'metadata', 'generateName')
+  const unknown = object?.metadata === undefined ? 'Unknown/errorGettingName' : 'Unknown'
+  return forbidden(resource.gvr, known || unknown, cause)
+}

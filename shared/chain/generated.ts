@@ -1,0 +1,30 @@
+import type { ChainContext } from './context.ts'
+
+type Random = Pick<ChainContext, 'random'>
+
+/** The API server leaves out vowels and look-alikes. */
+const NAME_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789'
+/** A prefix and its suffix fill at most the 63 characters of a label. */
+const MAX_PREFIX_CHARS = 58
+const SUFFIX_CHARS = 5
+
+/** The name that `generateName` becomes. */
+export function generatedName(prefix: string, source: Random): string {
+  return prefix.slice(0, MAX_PREFIX_CHARS) + drawn(NAME_ALPHABET, SUFFIX_CHARS, source)
+}
+
+/** A version 4 UUID. */
+export function generatedUid(source: Random): string {
+  const hex = (count: number) => drawn('0123456789abcdef', count, source)
+  return `${hex(8)}-${hex(4)}-4${hex(3)}-${drawn('89ab', 1, source)}${hex(3)}-${hex(12)}`
+}
+
+function drawn(alphabet: string, length: number, source: Random): string {
+  const draw = () => alphabet.charAt(Math.floor(source.random() * alphabet.length))
+  return Array.from({ length }, draw).join('')
+}
+
+/** `metav1.Time`, which has whole seconds. */
+export function timestampOf(epochMs: number): string {
+  return `${new Date(epochMs).toISOString().slice(0, 19)}Z`
+}

@@ -1,0 +1,100 @@
+import type { GroupVersionResource, Operation, UserInfo } from '../admission/types.ts'
+import type { JsonObject, JsonValue } from '../json.ts'
+import type { Answerer } from './answerer.ts'
+import type { AdmissionPlugin, ClusterState } from './context.ts'
+import type { InputFault, InputObject } from './source.ts'
+import type { ServerStatus } from './status.ts'
+import type { TraceStep } from './trace.ts'
+
+/** The body of an HTTP PATCH. `apply` is server-side apply. */
+export interface RequestPatch {
+  type: 'json' | 'merge' | 'strategic' | 'apply'
+  body: JsonValue
+}
+
+/** What a client sends. It is taken to be authorized. */
+export interface ChainRequest {
+  operation: Operation
+  resource: GroupVersionResource
+  subresource?: string | undefined
+  /** Defaults to the object's, then to `default`. */
+  namespace?: string | undefined
+  /** Defaults to the object's. A DELETE without any name is about the whole collection. */
+  name?: string | undefined
+  user: UserInfo
+  dryRun?: boolean | undefined
+  /** As written. On CONNECT, the options, such as a PodExecOptions. */
+  object?: JsonObject | undefined
+  /** Where the fields of `object` are in their file. */
+  locate?: InputObject['locate']
+  /** Makes an UPDATE a PATCH. */
+  patch?: RequestPatch | undefined
+  /**
+   * The stored object, if it is not among the cluster's; for a subresource, its parent. One without
+   * a `uid` is taken as a manifest, and gets what the API server would have added on creation.
+   */
+  stored?: JsonObject | undefined
+  /** Members of CreateOptions, UpdateOptions, PatchOptions or DeleteOptions, such as `fieldValidation`. */
+  options?: JsonObject | undefined
+  /** The client's limit for the whole request. */
+  timeoutMs?: number | undefined
+}
+
+/** What the chain needs from outside. */
+export interface ChainPorts {
+  answer: Answerer
+  /** When the request arrives, in epoch milliseconds. */
+  startedAt: number
+  /** In [0, 1), for uids and generated names. */
+  random(): number
+}
+
+export interface ChainResult {
+  /** `undecided`: nothing refused the request, but a webhook could not be asked. */
+  verdict: 'admitted' | 'refused' | 'undecided'
+  /** The HTTP status. Reason and message are empty unless the request was refused. */
+  status: ServerStatus
+  /** The object as it is stored, or as it was when it was refused. Null if there is none. */
+  object: JsonObject | null
+  /** The stored object before an UPDATE or DELETE. */
+  oldObject: JsonObject | null
+  warnings: readonly string[]
+  auditAnnotations: Readonly<Record<string, string>>
+  /** Guesses about what the cluster holds beyond what was given. */
+  assumptions: readonly string[]
+  steps: readonly TraceStep[]
+  /** The index of the step that refused the request. */
+  refusedAt?: number
+  /** Simulated time. */
+  ms: number
+}
+
+export interface ChainOptions {
+  /** Webhook configurations, policies, bindings, params, Namespaces, CRDs and any other objects. */
+  objects: readonly InputObject[]
+  /** The Kubernetes minor version; by default, the one that the built-in types were taken from. */
+  minor?: number | undefined
+  /** True if the cluster holds nothing but `objects`. */
+  isComplete?: boolean | undefined
+  /** In-tree plugins beyond the default ones, such as ImagePolicyWebhook. */
+  plugins?: readonly AdmissionPlugin[] | undefined
+}
+
+/** The admission chain of one cluster. It stores nothing: every request meets the same cluster. */
+export interface AdmissionChain {
+  cluster: ClusterState
+  admit(request: ChainRequest, ports: ChainPorts): Promise<ChainResult>
+}
+
+/** A chain, or why an API server would not have stored the objects. */
+export type LoadedChain =
+  | { ok: true; chain: AdmissionChain }
+  | { ok: false; faults: readonly InputFault[] }
+
+/** One request and what became of it. A workload is followed by those of its controllers. */
+export interface Simulation {
+  /** `CREATE Pod shop/web`. */
+  title: string
+  request: ChainRequest
+  result: ChainResult
+}
