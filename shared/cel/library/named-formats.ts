@@ -45,7 +45,7 @@ function matches(pattern: string, text: string): boolean {
 }
 
 /** Kubernetes' message for a string that does not match a pattern, with examples. */
-function mismatch(message: string, pattern: string, ...examples: string[]): string {
+export function mismatch(message: string, pattern: string, ...examples: string[]): string {
   const shown = examples.map((example) => `'${example}', `).join(' or ')
   return `${message} (e.g. ${shown}regex used for validation is '${pattern}')`
 }
@@ -54,20 +54,20 @@ function tooLong(text: string, limit: number, unit: 'bytes' | 'characters'): str
   return utf8Length(text) > limit ? [`must be no more than ${limit} ${unit}`] : []
 }
 
-function dns1123Label(text: string): string[] {
+export function dns1123Label(text: string): string[] {
   const faults = tooLong(text, 63, 'characters')
   if (matches(LABEL_1123, text)) return faults
   if (matches(SUBDOMAIN_1123, text)) return [...faults, 'must not contain dots']
   return [...faults, mismatch(MESSAGES.label1123, LABEL_1123, 'my-name', '123-abc')]
 }
 
-function dns1123Subdomain(text: string): string[] {
+export function dns1123Subdomain(text: string): string[] {
   const faults = tooLong(text, 253, 'characters')
   if (matches(SUBDOMAIN_1123, text)) return faults
   return [...faults, mismatch(MESSAGES.subdomain1123, SUBDOMAIN_1123, 'example.com')]
 }
 
-function dns1035Label(text: string): string[] {
+export function dns1035Label(text: string): string[] {
   const faults = tooLong(text, 63, 'characters')
   if (matches(LABEL_1035, text)) return faults
   return [...faults, mismatch(MESSAGES.label1035, LABEL_1035, 'my-name', 'abc-123')]
@@ -75,7 +75,7 @@ function dns1035Label(text: string): string[] {
 
 const QUALIFIED_EXAMPLES = ['MyName', 'my.name', '123-abc']
 
-function qualifiedName(text: string): string[] {
+export function qualifiedName(text: string): string[] {
   const parts = text.split('/')
   const name = parts.at(-1) ?? ''
   if (parts.length > 2) {
@@ -100,14 +100,14 @@ function nameFaults(name: string): string[] {
   return [...faults, mismatch(MESSAGES.qualified, QUALIFIED, ...QUALIFIED_EXAMPLES)]
 }
 
-function labelValue(text: string): string[] {
+export function labelValue(text: string): string[] {
   const faults = tooLong(text, 63, 'bytes')
   if (matches(LABEL_VALUE, text)) return faults
   return [...faults, mismatch(MESSAGES.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
 }
 
 /** The validator for a name prefix, which may end in a dash. */
-function asPrefix(validate: Validate): Validate {
+export function asPrefix(validate: Validate): Validate {
   return (text) => validate(text.length > 1 && text.endsWith('-') ? `${text.slice(0, -2)}a` : text)
 }
 

@@ -1,0 +1,156 @@
+import { isJsonEqual, isJsonObject, type JsonValue } from '../../../json.ts'
+import { MAX_FIELD_ERRORS } from '../../../limits/validation.ts'
+import { fieldAt } from '../../fields.ts'
+import type { FieldError } from '../../status.ts'
+import { printed, quoted } from './printed.ts'
+
+/** What is wrong with a text; empty if nothing is. */
+export type TextRule = (text: string) => string[]
+
+/**
+ * A place in an object under validation. As in Go, a missing field reads as its zero value. All
+ * places of one object add to the same list of errors, so the order of checks is that of the message.
+ */
+export class ObjectField {
+  /** Null if the field is missing. */
+  readonly value: JsonValue
+  readonly path: string
+  readonly errors: FieldError[]
+
+  constructor(value: JsonValue | undefined, path = '', errors: FieldError[] = []) {
+    this.value = value ?? null
+    this.path = path
+    this.errors = errors
+  }
+
+  get isSet(): boolean {
+    return this.value !== null
+  }
+
+  /** False for a missing field and for `false`, `0`, `""`, `[]` and `{}`. */
+  get isFilled(): boolean {
+    return typeof this.value === 'object' ? this.size > 0 : Boolean(this.value)
+  }
+
+  get text(): string {
+    return typeof this.value === 'string' ? this.value : ''
+  }
+
+  get number(): number {
+    return typeof this.value === 'number' || typeof this.value === 'bigint' ? Number(this.value) : 0
+  }
+
+  get size(): number {
+    return Array.isArray(this.value) ? this.value.length : this.keys.length
+  }
+
+  get keys(): string[] {
+    return isJsonObject(this.value) ? Object.keys(this.value) : []
+  }
+
+  get items(): ObjectField[] {
+    if (!Array.isArray(this.value)) return []
+    return this.value.map((item, at) => new ObjectField(item, `${this.path}[${at}]`, this.errors))
+  }
+
+  /** The entries of a map, sorted: the API server's own order changes from request to request. */
+  get entries(): [string, ObjectField][] {
+    return this.keys.sort().map((key) => [key, this.key(key)])
+  }
+
+  /** A member of a struct. The API server reports a few under another name than they have. */
+  at(name: string, reportedAs = name): ObjectField {
+    const path = this.path === '' ? reportedAs : `${this.path}.${reportedAs}`
+    return new ObjectField(fieldAt(this.value, name), path, this.errors)
+  }
+
+  /** The value of a map's key. */
+  key(key: string): ObjectField {
+    return new ObjectField(fieldAt(this.value, key), `${this.path}[${key}]`, this.errors)
+  }
+
+  /** Another value, to be reported at this place. */
+  holding(value: JsonValue | undefined): ObjectField {
+    return new ObjectField(value, this.path, this.errors)
+  }
+
+  /** This value, to be reported at another place. */
+  movedTo(path: string): ObjectField {
+    return new ObjectField(this.value, path, this.errors)
+  }
+
+  /** Undefined if the field is missing, so that `?.` skips a check. */
+  get ifSet(): ObjectField | undefined {
+    return this.isSet ? this : undefined
+  }
+
+  get ifFilled(): ObjectField | undefined {
+    return this.isFilled ? this : undefined
+  }
+
+  /** Like `ifFilled`, but an empty field is an error. */
+  require(detail?: string): ObjectField | undefined {
+    if (!this.isFilled) this.missing(detail)
+    return this.ifFilled
+  }
+
+  equals(other: ObjectField): boolean {
+    return isJsonEqual(this.value, other.value)
+  }
+
+  report(type: FieldError['type'], detail?: string, shown?: JsonValue): void {
+    if (this.errors.length >= MAX_FIELD_ERRORS) return
+    const value = shown === undefined ? {} : { value: printed(shown) }
+    this.errors.push({ path: this.path || '<nil>', type, ...value, ...(detail && { detail }) })
+  }
+
+  missing(detail?: string): void {
+    this.report('Required value', detail)
+  }
+
+  forbidden(detail: string): void {
+    this.report('Forbidden', detail)
+  }
+
+  invalid(detail: string, shown = this.value): void {
+    this.report('Invalid value', detail, shown)
+  }
+
+  unsupported(supported: readonly string[], shown = this.value ?? ''): void {
+    this.report('Unsupported value', `supported values: ${supported.map(quoted).join(', ')}`, shown)
+  }
+
+  oneOf(...supported: string[]): void {
+    if (!supported.includes(this.text)) this.unsupported(supported)
+  }
+
+  satisfies(rule: TextRule, text = this.text): void {
+    for (const message of rule(text)) this.invalid(message, text)
+  }
+
+  nonNegative(): void {
+    if (this.number < 0) this.invalid('must be greater than or equal to 0')
+  }
+
+  between(least: number, most: number): void {
+    if (this.number >= least && this.number <= most) return
+    this.invalid(`must be between ${least} and ${most}, inclusive`, this.value ?? 0)
+  }
+
+  /** Adds the text to `seen`; one that is there already is an error. */
+  uniqueIn(seen: Set<string>, text = this.text): void {
+    if (seen.has(text)) this.report('Duplicate value', undefined, text)
+    seen.add(text)
+  }
+
+  immutable(old: ObjectField, shown = this.value): void {
+    if (!this.equals(old)) this.invalid('field is immutable', shown)
+  }
+
+  /** Runs checks, and tells whether they found nothing. */
+  passes(checks: () => void): boolean {
+    const before = this.errors.length
+    checks()
+    return this.errors.length === before
+  }
+}
