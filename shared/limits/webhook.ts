@@ -1,3 +1,5 @@
+import { MIB } from './units.ts'
+
 /** Match conditions of one webhook or admission policy: the API server's own bound. */
 export const MAX_MATCH_CONDITIONS = 64
 
@@ -9,3 +11,6 @@ export const MAX_WEBHOOK_URL_CHARS = 8000
  * used reconnect.
  */
 export const WEBHOOK_CLIENTS = 200
+
+/** Body of a webhook's response, bytes: room for the base64 of a patch several times the largest object. */
+export const MAX_WEBHOOK_REPLY_BYTES = 16 * MIB
