@@ -1,0 +1,74 @@
+import { isJsonEqual, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
+import { compareTexts } from '../../policy/types.ts'
+import type { TypeSchema } from '../catalog.ts'
+import { fieldAt, objectAt } from '../fields.ts'
+import { assembled, elementsOf } from './elements.ts'
+
+// A set of fields has the form of `fieldsV1`: a tree of element ids. A node is itself in the set
+// if it has no children, or the child `.`.
+
+type FieldSet = JsonValue | undefined
+
+function isOwned(node: FieldSet): boolean {
+  if (node === undefined) return false
+  return fieldAt(node, '.') !== undefined || Object.keys(objectAt(node)).length === 0
+}
+
+/** The fields that a manager claims by applying this value. */
+export function appliedFields(value: JsonValue, schema: TypeSchema): JsonObject {
+  const fields: JsonObject = { '.': {} }
+  for (const element of elementsOf(value, schema) ?? []) {
+    setOwn(fields, element.id, appliedFields(element.value, element.schema))
+  }
+  return fields
+}
+
+/** The value without the fields that were applied `before` and that none of the `owners` has now. */
+export function withoutAbandoned(
+  value: JsonValue,
+  schema: TypeSchema,
+  before: FieldSet,
+  owners: FieldSet[],
+): JsonValue {
+  const elements = before === undefined ? undefined : elementsOf(value, schema)
+  if (elements === undefined) return value
+  const kept = elements.flatMap((element) => {
+    const previous = fieldAt(before, element.id)
+    const claims = owners.map((fields) => fieldAt(fields, element.id))
+    // Owning a part keeps a struct's field alive, but not a list's item or a map's entry.
+    const isField = schema.fields?.has(element.step.slice(1))
+    const holds = (node: FieldSet) => (isField ? node !== undefined : isOwned(node))
+    if (holds(previous) && !claims.some(holds)) return []
+    return [
+      { ...element, value: withoutAbandoned(element.value, element.schema, previous, claims) },
+    ]
+  })
+  return assembled(kept, value)
+}
+
+/** The paths of the owned fields, and whether `next` gives each another value than `live`. */
+export function ownedFields(
+  live: JsonValue | undefined,
+  next: JsonValue,
+  schema: TypeSchema,
+  fields: FieldSet,
+): { path: string; isChanged: boolean }[] {
+  if (fields === undefined) return []
+  const before = new Map(elementsOf(live, schema)?.map(({ id, value }) => [id, value]))
+  const elements = (elementsOf(next, schema) ?? []).sort((a, b) => compareTexts(a.id, b.id))
+  const own = elements
+    .filter(({ id }) => isOwned(fieldAt(fields, id)))
+    .map(({ id, step, value, schema }) => {
+      const old = before.get(id)
+      const isWhole =
+        elementsOf(value, schema) === undefined || elementsOf(old, schema) === undefined
+      return { path: step, isChanged: old === undefined || (isWhole && !isJsonEqual(old, value)) }
+    })
+  const nested = elements.flatMap(({ id, step, value, schema }) =>
+    ownedFields(before.get(id), value, schema, fieldAt(fields, id)).map((field) => ({
+      ...field,
+      path: step + field.path,
+    })),
+  )
+  return [...own, ...nested]
+}

@@ -1,0 +1,86 @@
+import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
+import type { TypeSchema } from '../catalog.ts'
+import { elementsOf, isGranularList, isGranularObject, type MergeElement } from './elements.ts'
+import { mergeError } from './errors.ts'
+import { memberSchema } from './schema.ts'
+import { schemaMismatch } from './typed.ts'
+
+/**
+ * The live object with an apply configuration merged in by the schema's list and map types. What
+ * the configuration leaves out stays. Throws `StatusError` if it does not fit the schema.
+ */
+export function structuredMerge(
+  live: JsonObject,
+  applied: JsonObject,
+  schema: TypeSchema,
+): JsonObject {
+  const mismatch = schemaMismatch(applied, schema)
+  if (mismatch) throw mergeError(`failed to convert patch object to typed object: ${mismatch}`)
+  return mergeMembers(live, applied, schema)
+}
+
+/** The atomic lists, maps and structs that a configuration sets, such as `.spec.containers[0].args`. */
+export function atomicPaths(applied: JsonValue, schema: TypeSchema, path = ''): string[] {
+  if (schema.type === 'any' || schema.type === 'scalar') return []
+  const isList = Array.isArray(applied)
+  if (!isList && !isJsonObject(applied)) return []
+  const inner = elementsOf(applied, schema)?.flatMap((element, index) =>
+    atomicPaths(element.value, element.schema, path + (isList ? `[${index}]` : element.step)),
+  )
+  return inner ?? [path]
+}
+
+/** `structuredMerge` for a configuration that is known to fit. */
+export function mergeMembers(
+  live: JsonObject,
+  applied: JsonObject,
+  schema: TypeSchema,
+): JsonObject {
+  const merged = { ...live }
+  for (const [name, value] of Object.entries(applied)) {
+    setOwn(merged, name, mergeValue(getOwn(live, name), value, memberSchema(schema, name)))
+  }
+  return merged
+}
+
+function mergeValue(
+  live: JsonValue | undefined,
+  applied: JsonValue,
+  schema: TypeSchema,
+): JsonValue {
+  if (isGranularObject(live, schema) && isJsonObject(applied))
+    return mergeMembers(live, applied, schema)
+  const elements = elementsOf(live, schema) ?? []
+  if (isGranularList(applied, schema))
+    return mergeItems(elements, elementsOf(applied, schema) ?? [])
+  // Null names no element, so it removes none.
+  return applied === null && elements.length > 0 ? (live ?? null) : applied
+}
+
+/**
+ * Applied items keep their order. Each comes after the live items that precede the next item that
+ * both lists have, so new items go to the end unless they are written before an existing one.
+ */
+function mergeItems(live: MergeElement[], applied: MergeElement[]): JsonValue[] {
+  const existing = new Map<string, { index: number; value?: JsonValue }>()
+  for (const [index, { id, value }] of live.entries()) {
+    const first = existing.get(id)
+    // Items that share a key are all replaced by the applied one.
+    existing.set(id, first ? { index: first.index } : { index, value })
+  }
+  const ranks: number[] = []
+  let reached = -1
+  for (const [position, { id }] of applied.entries()) {
+    const index = existing.get(id)?.index
+    if (index === undefined) continue
+    reached = index > reached ? index : live.length
+    while (ranks.length <= position) ranks.push(reached)
+  }
+  const named = new Set(applied.map(({ id }) => id))
+  const others = live.flatMap(({ id, value }, rank) => (named.has(id) ? [] : [{ value, rank }]))
+  const merged = applied.map(({ id, value, schema }, position) => ({
+    value: mergeValue(existing.get(id)?.value, value, schema),
+    rank: ranks[position] ?? live.length,
+  }))
+  return [...others, ...merged].sort((a, b) => a.rank - b.rank).map(({ value }) => value)
+}

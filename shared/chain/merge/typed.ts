@@ -1,0 +1,52 @@
+import { isJsonObject, type JsonValue } from '../../json.ts'
+import type { TypeSchema } from '../catalog.ts'
+import { elementsOf, KEYLESS, type MergeElement } from './elements.ts'
+import { printed } from './errors.ts'
+import { itemSchema, memberSchema } from './schema.ts'
+
+/** Why an apply configuration does not fit its schema. Unlike decoding, this forgives no unknown field. */
+export function schemaMismatch(applied: JsonValue, schema: TypeSchema): string | undefined {
+  const errors = errorsIn(applied, schema, '')
+  return errors.length > 1 ? ['errors:', ...errors].join('\n  ') : errors[0]
+}
+
+function errorsIn(value: JsonValue, schema: TypeSchema, path: string): string[] {
+  if (value === null || schema.type === 'any' || schema.type === 'scalar') return []
+  if (schema.type === 'list') return listErrors(value, schema, path)
+  if (!isJsonObject(value)) return [`${path}: expected map, got &{${printed(value)}}`]
+  const isClosed = schema.items === undefined && (schema.fields?.size ?? 0) > 0
+  const unknown = Object.keys(value).find((name) => isClosed && !schema.fields?.has(name))
+  if (unknown !== undefined) return [`${path}.${unknown}: field not declared in schema`]
+  return Object.entries(value).flatMap(([name, member]) =>
+    errorsIn(member, memberSchema(schema, name), `${path}.${name}`),
+  )
+}
+
+function listErrors(list: JsonValue, schema: TypeSchema, path: string): string[] {
+  if (!Array.isArray(list)) return [`${path}: expected list, got &{${printed(list)}}`]
+  const elements = elementsOf(list, schema)
+  if (elements === undefined) {
+    return list.flatMap((item, index) => errorsIn(item, itemSchema(schema), `${path}[${index}]`))
+  }
+  const seen = new Set<string>()
+  const errors: string[][] = []
+  for (const [index, element] of elements.entries()) {
+    const fault = whyUnidentified(element, schema)
+    if (fault) return [...errors.flat(), `${path}: element ${index}: associative list ${fault}`]
+    if (seen.has(element.id)) errors.push([`${path}: duplicate entries for key ${element.step}`])
+    seen.add(element.id)
+    errors.push(errorsIn(element.value, element.schema, path + element.step))
+  }
+  return errors.flat()
+}
+
+function whyUnidentified({ id, value }: MergeElement, list: TypeSchema): string | undefined {
+  if (list.topology === 'set') {
+    return value === null ? "without keys has an element that's an explicit null" : undefined
+  }
+  if (value === null) return 'with keys may not have a null element'
+  if (!isJsonObject(value)) return 'with keys may not have non-map elements'
+  if (id !== KEYLESS) return undefined
+  const keys = (list.keys ?? []).map((key) => JSON.stringify(key)).join(' ')
+  return `with keys has an element that omits all key fields [${keys}] (and doesn't have default values for any key fields)`
+}
