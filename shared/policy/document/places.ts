@@ -21,6 +21,8 @@ export interface Place {
 /** For faults without a position, such as those of a whole file. */
 export const NO_PLACE: Place = { line: 0, column: 0 }
 
+const SURROGATE_PAIR = /[\ud800-\udbff][\udc00-\udfff]/g
+
 /** The text of a file and where its lines begin. */
 export class Source {
   readonly #text: string
@@ -38,8 +40,9 @@ export class Source {
   place(offset: number): Place {
     const { line, col } = this.#lines.linePos(offset)
     if (line === 0) return { line: 1, column: 1 }
-    const start = offset - (col - 1)
-    return { line, column: [...this.#text.slice(start, offset)].length + 1 }
+    // A line of compact JSON can have megabytes, too many to split into code points.
+    const pairs = this.#text.slice(offset - (col - 1), offset).match(SURROGATE_PAIR)
+    return { line, column: col - (pairs?.length ?? 0) }
   }
 
   placeInText(node: Node | null, offset: number): Place {

@@ -8,8 +8,8 @@ import { locate, NO_PLACE, type Place, Source } from './places.ts'
 import { type DocumentFault, type Faults, isRecord, own, type Path } from './shape.ts'
 
 /** One YAML or JSON document as plain data, with source positions. */
-export interface SourceDocument {
-  value: unknown
+export interface SourceDocument<Value = unknown> {
+  value: Value
   /** The position of the value at a path, or of its parent if the value is missing. */
   place(path: Path, at?: 'key'): Place
   /** The position of a character in a string, or the string's start if it is escaped or folded. */
@@ -23,8 +23,8 @@ export interface FileFault {
 }
 
 /** A parsed file. Documents with syntax errors are omitted. */
-export interface FileContents {
-  documents: SourceDocument[]
+export interface FileContents<Value = unknown> {
+  documents: SourceDocument<Value>[]
   faults: FileFault[]
 }
 
@@ -33,6 +33,12 @@ export function readDocuments(text: string): FileContents {
   if (text.length > MAX_POLICY_BYTES || utf8(text).length > MAX_POLICY_BYTES) {
     return refusedFile(`the file is larger than ${MAX_POLICY_BYTES} bytes`)
   }
+  const { documents, faults } = readExactDocuments(text, MAX_POLICY_VALUES)
+  return { documents: documents.map((each) => ({ ...each, value: plain(each.value) })), faults }
+}
+
+/** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
+export function readExactDocuments(text: string, maxValues: number): FileContents<JsonValue> {
   const lines = new LineCounter()
   let parsed: readonly Document.Parsed[]
   try {
@@ -44,16 +50,21 @@ export function readDocuments(text: string): FileContents {
     )
   }
   const source = new Source(text, lines)
-  const contents: FileContents = { documents: [], faults: [] }
-  for (const document of parsed) readDocument(document, source, contents)
+  const contents: FileContents<JsonValue> = { documents: [], faults: [] }
+  for (const document of parsed) readDocument(document, source, maxValues, contents)
   return contents
 }
 
-function refusedFile(message: string): FileContents {
+function refusedFile(message: string): FileContents<never> {
   return { documents: [], faults: [{ message, place: NO_PLACE }] }
 }
 
-function readDocument(document: Document.Parsed, source: Source, into: FileContents): void {
+function readDocument(
+  document: Document.Parsed,
+  source: Source,
+  maxValues: number,
+  into: FileContents<JsonValue>,
+): void {
   const problems = [...document.errors, ...document.warnings].filter(
     ({ code, pos }) => code !== 'TAG_RESOLVE_FAILED' || !source.startsWith('!!', pos[0]),
   )
@@ -61,13 +72,13 @@ function readDocument(document: Document.Parsed, source: Source, into: FileConte
     into.faults.push({ message: problem.message, place: source.place(problem.pos[0]) })
   }
   if (problems.length > 0 || document.contents === null) return
-  const { value, faults } = readNodes(document, MAX_POLICY_VALUES)
+  const { value, faults } = readNodes(document, maxValues)
   for (const { message, node } of faults) {
     into.faults.push({ message, place: source.place(node.range?.[0] ?? 0) })
   }
   if (faults.length > 0 || value === null) return
   into.documents.push({
-    value: plain(value),
+    value,
     place: (path, at) => source.place(locate(document, path, at).offset),
     placeInText: (path, offset) => source.placeInText(locate(document, path).node, offset),
   })
