@@ -1,6 +1,5 @@
-import { fromBase64 } from '#shared/bytes.ts'
 import { formatIssues } from '#shared/cel/compile/compile.ts'
-import type { TaggedValue } from '#shared/cel/library/tagged.ts'
+import { valueText } from '#shared/cel/library/value-text.ts'
 import type { Issue } from '#shared/cel/types.ts'
 import type { Io } from '../common/io.ts'
 import type { CelAnswer } from './session.ts'
@@ -34,44 +33,4 @@ function faultText(io: Io, source: string, error: string, issues: readonly Issue
   const { red } = io.colors
   if (issues.length === 0) return `${red('error:')} ${error}`
   return formatIssues(source, issues).replaceAll(/^ERROR:/gm, red('ERROR:'))
-}
-
-/** Formats a value as a CEL literal, or as `type("text")` if its type has none. */
-export function valueText(value: TaggedValue): string {
-  if ('string' in value) return JSON.stringify(value.string)
-  if ('int' in value) return value.int
-  if ('bool' in value) return String(value.bool)
-  if ('null' in value) return 'null'
-  if ('uint' in value) return `${value.uint}u`
-  if ('double' in value) return doubleText(value.double)
-  if ('bytes' in value) return bytesText(value.bytes)
-  if ('list' in value) return `[${value.list.map(valueText).join(', ')}]`
-  if ('map' in value) return `{${entriesText(value.map)}}`
-  if ('type' in value) return value.type
-  if ('timestamp' in value) return `timestamp(${JSON.stringify(value.timestamp)})`
-  if ('duration' in value) return `duration(${JSON.stringify(value.duration)})`
-  if ('message' in value) {
-    const fields = value.fields.map(([name, field]) => `${name}: ${valueText(field)}`)
-    return `${value.message}{${fields.join(', ')}}`
-  }
-  if ('opaque' in value) return `${value.opaque}(${JSON.stringify(value.str)})`
-  return value.optional === null ? 'optional.none()' : `optional.of(${valueText(value.optional)})`
-}
-
-function entriesText(entries: readonly [TaggedValue, TaggedValue][]): string {
-  return entries.map(([key, entry]) => `${valueText(key)}: ${valueText(entry)}`).join(', ')
-}
-
-function doubleText(text: string): string {
-  if (!/\d/.test(text)) return `double("${text}")`
-  return /[.e]/.test(text) ? text : `${text}.0`
-}
-
-function bytesText(base64: string): string {
-  const bytes = fromBase64(base64) ?? new Uint8Array()
-  const texts = Array.from(bytes, (byte) => {
-    const plain = byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c
-    return plain ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`
-  })
-  return `b"${texts.join('')}"`
 }
