@@ -1,6 +1,6 @@
+import { setOwn } from '../../json.ts'
 import type { CompileResult, TypeName } from '../types.ts'
 import { compile } from './compile.ts'
-import type { ObjectTypes } from './declare/admission.ts'
 import type { Environment } from './environment.ts'
 import { printType, type Type } from './type.ts'
 
@@ -8,6 +8,8 @@ import { printType, type Type } from './type.ts'
 export interface Composition {
   variables: readonly { name: string; result: CompileResult }[]
   environment: Environment
+  /** Another environment with the same `variables`. */
+  declareIn(other: Environment): Environment
 }
 
 /**
@@ -21,18 +23,16 @@ export function compose(
 ): Composition {
   const fields: Record<string, TypeName> = {}
   const compiled: { name: string; result: CompileResult }[] = []
-  const extended = () => {
-    const objectTypes: ObjectTypes = { [typeName]: { ...fields } }
-    return environment.extend({ variables: typeName }, objectTypes)
-  }
-  let visible = extended()
+  const declareIn = (other: Environment) =>
+    other.extend({ variables: typeName }, { [typeName]: fields })
   for (const { name, expression } of variables) {
+    // A new environment each time, because one remembers the type of a name that may come again.
+    const visible = declareIn(environment)
     const result = compile(expression, visible)
     compiled.push({ name, result })
-    fields[name] = result.ok ? declaredType(visible.type(result.checked.type)) : 'dyn'
-    visible = extended()
+    setOwn(fields, name, result.ok ? declaredType(visible.type(result.checked.type)) : 'dyn')
   }
-  return { variables: compiled, environment: visible }
+  return { variables: compiled, environment: declareIn(environment), declareIn }
 }
 
 const DECLARABLE: ReadonlySet<Type['kind']> = new Set<Type['kind']>([
