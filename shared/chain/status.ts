@@ -82,6 +82,7 @@ const CAUSE_REASONS = {
   Forbidden: 'FieldValueForbidden',
   'Too long': 'FieldValueTooLong',
   'Too many': 'FieldValueTooMany',
+  'Internal error': 'InternalError',
 } as const
 
 /** One finding of the API server's validation, printed as `path: type: value: detail`. */
