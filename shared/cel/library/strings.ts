@@ -132,7 +132,7 @@ const LEADING = new RegExp(`^${SPACE}+`)
 const SPACE_CHARACTER = new RegExp(SPACE)
 
 /** Without the Unicode white space at both ends. */
-function trim(text: string): string {
+export function trim(text: string): string {
   let end = text.length
   while (end > 0 && SPACE_CHARACTER.test(text.charAt(end - 1))) end--
   return text.slice(0, end).replace(LEADING, '')

@@ -22,7 +22,7 @@ const LONG_TEXT = 4096
 /** cel-go's message when a program exceeds its cost limit. */
 const LIMIT_MESSAGE = 'operation cancelled: actual cost limit exceeded'
 /** The API server's message when a group of expressions exceeds its budget. */
-const BUDGET_MESSAGE =
+export const BUDGET_MESSAGE =
   'validation failed due to running out of cost budget, no further validation rules will be run'
 
 /**

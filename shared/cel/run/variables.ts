@@ -6,7 +6,7 @@ import { LazyMap } from './qualify.ts'
 /** A policy variable: its program, or its compile error. */
 export interface NamedProgram {
   name: string
-  program: Program | { fault: string }
+  program: Pick<Program, 'evaluateFor'> | { fault: string }
 }
 
 interface Memo {
@@ -71,7 +71,8 @@ function failed(name: string, what: 'compile' | 'evaluate', message: string): Ce
   return new CelError(`composited variable "${name}" fails to ${what}: ${message}`)
 }
 
-const RESERVED =
+/** The words that cannot name a variable, separated by spaces. */
+export const RESERVED =
   'true false null in as break const continue else for function if import let loop package namespace return var void while'
 const ESCAPED = new Map<string, string>([
   ['__underscores__', '__'],

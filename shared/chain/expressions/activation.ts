@@ -1,0 +1,41 @@
+import { Authorizer, ResourceCheck } from '../../cel/library/authorizer.ts'
+import type { Activation } from '../../cel/run/frame.ts'
+import type { JsonObject } from '../../json.ts'
+import type { ServedResource } from '../catalog.ts'
+import type { RequestAttributes } from '../context.ts'
+import { reviewRequest } from '../review.ts'
+
+/** What an expression is evaluated on. */
+export interface ExpressionInput {
+  matched: ServedResource
+  /** With its objects in the version of `matched`. */
+  request: RequestAttributes
+  params: JsonObject | null
+  /** Called only if an expression reads `namespaceObject`, as the answer may be an assumption. */
+  namespace: () => JsonObject | null
+}
+
+/** The names that an expression reads. Those that few expressions need are made on first use. */
+export function activationOf(input: ExpressionInput, hasAuthorizer: boolean): Activation {
+  const { matched, request, params, namespace } = input
+  return {
+    object: request.object,
+    oldObject: request.oldObject,
+    params,
+    namespaceObject: namespace,
+    request: () => ({ uid: '', ...reviewRequest(matched, request), object: null, oldObject: null }),
+    authorizer: hasAuthorizer ? () => authorizerOf(request) : undefined,
+    'authorizer.requestResource': hasAuthorizer ? () => requestResourceOf(request) : undefined,
+  }
+}
+
+function authorizerOf({ user }: RequestAttributes): Authorizer {
+  return new Authorizer({ name: user.username ?? '', groups: user.groups ?? [] })
+}
+
+function requestResourceOf(request: RequestAttributes): ResourceCheck {
+  const { namespace, name } = request
+  const { gvr, subresource } = request.resource
+  const attributes = { group: gvr.group, resource: gvr.resource, subresource, namespace, name }
+  return new ResourceCheck(authorizerOf(request).user, attributes)
+}

@@ -1,0 +1,100 @@
+import type { Host } from '../../cel/types.ts'
+import type { JsonObject, JsonValue } from '../../json.ts'
+import type { ChainContext } from '../context.ts'
+import { nameOf, objectsAt, stringAt, stringsAt } from '../fields.ts'
+import { aggregate, resourceText } from '../status.ts'
+import { grantedRules, roleBindingsIn } from './roles.ts'
+
+/** Answers the checks of `authorizer` as a cluster does whose only authorizer is RBAC. */
+export function authorizerHost(context: ChainContext): Host {
+  return ({ args }) => ({ kind: 'value', value: decide(checkOf(args[0]), context) })
+}
+
+/** RBAC looks at neither field nor label selectors. */
+function checkOf(call: JsonValue | undefined) {
+  return {
+    user: stringAt(call, 'user', 'name'),
+    groups: stringsAt(call, 'user', 'groups'),
+    verb: stringAt(call, 'verb'),
+    path: stringAt(call, 'path'),
+    group: stringAt(call, 'group'),
+    resource: stringAt(call, 'resource'),
+    subresource: stringAt(call, 'subresource'),
+    namespace: stringAt(call, 'namespace'),
+    name: stringAt(call, 'name'),
+  }
+}
+
+type Check = ReturnType<typeof checkOf>
+
+function decide(check: Check, context: ChainContext): { allowed: boolean; reason: string } {
+  if (check.groups.includes('system:masters')) return { allowed: true, reason: '' }
+  const { cluster } = context
+  const missing: string[] = []
+  for (const binding of roleBindingsIn(cluster, check.namespace)) {
+    const subject = objectsAt(binding, 'subjects').find((each) => isSubject(each, binding, check))
+    if (subject === undefined) continue
+    const rules = grantedRules(cluster, binding)
+    if (rules === undefined) missing.push(missingRoleText(binding))
+    else if (rules.some((rule) => isAllowedBy(rule, check))) {
+      return { allowed: true, reason: `RBAC: allowed by ${grantText(binding, subject)}` }
+    }
+  }
+  // RBAC only ever grants, so a refusal is the one answer that more objects could change. A missing
+  // role may be one that the API server creates, such as `edit`.
+  if (!cluster.isComplete || missing.length > 0) {
+    context.assume(
+      `${check.user} may not ${checkText(check)}; give the roles and bindings that allow it, if there are any`,
+    )
+  }
+  return { allowed: false, reason: missing.length > 0 ? `RBAC: ${aggregate(missing)}` : '' }
+}
+
+function isSubject(subject: JsonObject, binding: JsonObject, { user, groups }: Check): boolean {
+  const name = stringAt(subject, 'name')
+  if (subject.kind === 'User') return name === user
+  if (subject.kind === 'Group') return groups.includes(name)
+  const account = `system:serviceaccount:${accountNamespace(subject, binding)}:${name}`
+  return subject.kind === 'ServiceAccount' && account === user
+}
+
+function accountNamespace(subject: JsonObject, binding: JsonObject): string {
+  return stringAt(subject, 'namespace') || stringAt(binding, 'metadata', 'namespace')
+}
+
+function isAllowedBy(rule: JsonObject, check: Check): boolean {
+  const { verb, path, group, resource, subresource, name } = check
+  const lists = (field: string, ...values: string[]) =>
+    stringsAt(rule, field).some((each) => each === '*' || values.includes(each))
+  if (!lists('verbs', verb)) return false
+  if (path !== '') return stringsAt(rule, 'nonResourceURLs').some((url) => coversPath(url, path))
+  const resources = subresource ? [`${resource}/${subresource}`, `*/${subresource}`] : [resource]
+  const names = stringsAt(rule, 'resourceNames')
+  const isNamed = names.length === 0 || names.includes(name)
+  return lists('apiGroups', group) && lists('resources', ...resources) && isNamed
+}
+
+function coversPath(url: string, path: string): boolean {
+  return url.endsWith('*') ? path.startsWith(url.replace(/(?<!\*)\*+$/, '')) : url === path
+}
+
+/** RBAC writes the namespace after the name. */
+function grantText(binding: JsonObject, subject: JsonObject): string {
+  const named = (holder: JsonValue | undefined, name: string, namespace = '') =>
+    `${stringAt(holder, 'kind')} "${name}${namespace && `/${namespace}`}"`
+  const home = subject.kind === 'ServiceAccount' ? accountNamespace(subject, binding) : ''
+  const by = named(binding, nameOf(binding), stringAt(binding, 'metadata', 'namespace'))
+  const role = named(binding.roleRef, stringAt(binding, 'roleRef', 'name'))
+  return `${by} of ${role} to ${named(subject, stringAt(subject, 'name'), home)}`
+}
+
+function missingRoleText({ roleRef }: JsonObject): string {
+  const kind = stringAt(roleRef, 'kind').toLowerCase()
+  return `${kind}.rbac.authorization.k8s.io "${stringAt(roleRef, 'name')}" not found`
+}
+
+function checkText(check: Check): string {
+  const { verb, path, subresource, name, namespace } = check
+  const target = path || `${resourceText(check)}${subresource && `/${subresource}`}`
+  return `${verb} ${target}${name && ` "${name}"`}${namespace && ` in namespace ${namespace}`}`
+}

@@ -1,0 +1,129 @@
+import { quote } from '../../cel/library/strings.ts'
+import { CelError } from '../../cel/values.ts'
+import type { JsonObject } from '../../json.ts'
+import { CEL_MATCH_CONDITIONS_COST } from '../../limits/cel.ts'
+import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
+import type { ServedResource } from '../catalog.ts'
+import type { ChainContext, RequestAttributes } from '../context.ts'
+import { stringAt } from '../fields.ts'
+import { qualifiedNameErrors } from '../kinds/validation/names.ts'
+import type { InputObject } from '../source.ts'
+import { aggregate, type FieldError } from '../status.ts'
+import type { ExpressionTrace } from '../trace.ts'
+import { activationOf, type ExpressionInput } from './activation.ts'
+import { type AdmissionExpression, admissionEnvironment, compileExpression } from './compile.ts'
+import { Evaluator, placesOf } from './evaluate.ts'
+
+export interface ConditionsVerdict {
+  outcome: 'match' | 'no-match' | 'error'
+  /** The name of the condition that is false, or the API server's error. */
+  message: string
+}
+
+/** The `matchConditions` of a webhook or policy. */
+export interface CompiledConditions {
+  /** Why the API server would not store them. */
+  errors: FieldError[]
+  /** For a webhook. The request's objects are in the version of `matched`. */
+  evaluate(
+    matched: ServedResource,
+    request: RequestAttributes,
+    context: ChainContext,
+  ): ConditionsVerdict & { expressions: ExpressionTrace[] }
+  /** For a policy, whose evaluator goes on to its other expressions. */
+  evaluateWith(evaluator: Evaluator, input: Omit<ExpressionInput, 'namespace'>): ConditionsVerdict
+}
+
+interface Options {
+  minor: number
+  /** `webhooks[0].matchConditions`. */
+  path: string
+  locate?: InputObject['locate']
+  hasParams?: boolean
+}
+
+const MATCH: ConditionsVerdict = { outcome: 'match', message: '' }
+
+/** Compiles match conditions once, for any number of requests. */
+export function compileConditions(
+  conditions: readonly JsonObject[],
+  options: Options,
+): CompiledConditions {
+  const names = conditions.map((condition) => stringAt(condition, 'name'))
+  const expressions = conditions.map((condition, index) =>
+    compileCondition(condition, index, options),
+  )
+  const places = placesOf(options.locate)
+  const evaluateWith: CompiledConditions['evaluateWith'] = (evaluator, input) => {
+    if (expressions.length === 0) return MATCH
+    // Conditions see the converted kind but the resource of the request, and never a Namespace.
+    const matched = { ...input.matched, gvr: input.request.resource.gvr }
+    const activation = activationOf({ ...input, matched, namespace: () => null }, true)
+    const budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
+    return verdictOf(names, evaluator.group(expressions, activation, budget))
+  }
+  return {
+    errors: conditionErrors(names, expressions, options.path),
+    evaluateWith,
+    evaluate(matched, request, context) {
+      const evaluator = new Evaluator(context, places)
+      const verdict = evaluateWith(evaluator, { matched, request, params: null })
+      return { ...verdict, expressions: evaluator.traces }
+    },
+  }
+}
+
+function compileCondition(
+  condition: JsonObject,
+  index: number,
+  { minor, path, hasParams = false }: Options,
+): AdmissionExpression {
+  const source = stringAt(condition, 'expression')
+  const environment = admissionEnvironment(minor, 'check', hasParams)
+  return compileExpression(
+    { name: `matchConditions[${index}]`, path: `${path}[${index}].expression`, source },
+    { minor, environment, allowedTypes: ['bool'], isTrimmed: true },
+  )
+}
+
+/** A false condition outweighs the errors of the others, but not an exhausted budget. */
+function verdictOf(
+  names: readonly string[],
+  results: ReturnType<Evaluator['group']>,
+): ConditionsVerdict {
+  if (results instanceof CelError) return { outcome: 'error', message: results.message }
+  const unmet = names.find((_, index) => results[index] === false)
+  if (unmet !== undefined) return { outcome: 'no-match', message: unmet }
+  const errors = results.filter((result) => result instanceof CelError)
+  if (errors.length === 0) return MATCH
+  return { outcome: 'error', message: aggregate(errors.map(({ message }) => message)) }
+}
+
+function conditionErrors(
+  names: readonly string[],
+  expressions: readonly AdmissionExpression[],
+  path: string,
+): FieldError[] {
+  const errors: FieldError[] = []
+  if (names.length > MAX_MATCH_CONDITIONS) {
+    const detail = `must have at most ${MAX_MATCH_CONDITIONS} items`
+    errors.push({ path, type: 'Too many', value: String(names.length), detail })
+  }
+  const seen = new Set<string>()
+  for (const [index, name] of names.entries()) {
+    const error = expressions[index]?.error
+    if (error !== undefined) errors.push(error)
+    errors.push(...nameErrors(name, `${path}[${index}].name`, seen.has(name)))
+    seen.add(name)
+  }
+  return errors
+}
+
+function nameErrors(name: string, path: string, isTaken: boolean): FieldError[] {
+  if (name === '') return [{ path, type: 'Required value' }]
+  const value = quote(name)
+  const errors = qualifiedNameErrors(name).map(
+    (detail): FieldError => ({ path, type: 'Invalid value', value, detail }),
+  )
+  return isTaken ? [...errors, { path, type: 'Duplicate value', value }] : errors
+}

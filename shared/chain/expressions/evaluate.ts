@@ -1,0 +1,123 @@
+import { type Activation, BUDGET_MESSAGE } from '../../cel/run/frame.ts'
+import type { Program, RunResult } from '../../cel/run/program.ts'
+import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
+import type { Budget, Host } from '../../cel/types.ts'
+import { CelError, type CelResult } from '../../cel/values.ts'
+import type { ChainContext } from '../context.ts'
+import type { InputObject, InputPlace } from '../source.ts'
+import type { ExpressionTrace } from '../trace.ts'
+import { authorizerHost } from './authorizer.ts'
+import type { AdmissionExpression } from './compile.ts'
+import { previewOf } from './preview.ts'
+
+/** The place of a field in its file. */
+export type FieldPlaces = (path: string) => InputPlace | undefined
+
+/** Looks each field up once, however many requests are traced. */
+export function placesOf(locate: InputObject['locate']): FieldPlaces {
+  const known = new Map<string, InputPlace>()
+  return (path) => {
+    if (locate !== undefined && !known.has(path)) known.set(path, locate(path))
+    return known.get(path)
+  }
+}
+
+/** A policy's variables by name. */
+export type PolicyVariables = ReadonlyMap<string, AdmissionExpression>
+
+const NO_VARIABLES: PolicyVariables = new Map()
+const CYCLE = {
+  kind: 'error',
+  code: 'evaluation',
+  message: 'it depends on itself',
+  cost: 0,
+  pending: false,
+} as const
+
+/** Evaluates the expressions of one step of the trace, and keeps their values and costs. */
+export class Evaluator {
+  readonly traces: ExpressionTrace[] = []
+  readonly #host: Host
+  readonly #places: FieldPlaces
+  readonly #variables: PolicyVariables
+
+  constructor(context: ChainContext, places: FieldPlaces, variables = NO_VARIABLES) {
+    this.#host = authorizerHost(context)
+    this.#places = places
+    this.#variables = variables
+  }
+
+  /**
+   * The result of each expression, or one error in place of them all if the budget runs out. Each
+   * group evaluates the variables that it reads anew, and pays for them once.
+   */
+  group(
+    expressions: readonly AdmissionExpression[],
+    inputs: Activation,
+    budget: Budget,
+  ): CelResult[] | CelError {
+    if (expressions.length === 0) return []
+    const activation = this.#withVariables(inputs)
+    const options = { host: this.#host, budget }
+    const results: CelResult[] = []
+    for (const expression of expressions) {
+      if (expression.error !== undefined) {
+        results.push(new CelError(`compilation error: ${expression.error.detail}`))
+        continue
+      }
+      const result = expression.program.evaluate(activation, options)
+      this.#trace(expression, result)
+      if (isOutOfBudget(result, budget)) return new CelError(BUDGET_MESSAGE)
+      results.push(resultOf(expression, result))
+    }
+    return results
+  }
+
+  #withVariables(inputs: Activation): Activation {
+    if (this.#variables.size === 0) return inputs
+    const programs: NamedProgram[] = []
+    for (const [name, each] of this.#variables) {
+      const program = each.error
+        ? { fault: each.error.detail ?? '' }
+        : this.#traced(each, each.program)
+      programs.push({ name, program })
+    }
+    return { ...inputs, variables: new Variables(programs, inputs) }
+  }
+
+  #traced(variable: AdmissionExpression, program: Program): NamedProgram['program'] {
+    let hasStarted = false
+    return {
+      evaluateFor: (parent, activation) => {
+        // The type checker lets a cycle through when two variables have the same name.
+        if (hasStarted) return CYCLE
+        hasStarted = true
+        const result = program.evaluateFor(parent, activation)
+        this.#trace(variable, result)
+        return result
+      },
+    }
+  }
+
+  #trace({ name, path, source: expression }: AdmissionExpression, result: RunResult): void {
+    const { cost } = result
+    const place = this.#places(path)
+    this.traces.push(
+      result.kind === 'value'
+        ? { name, expression, value: previewOf(result.value), cost, place }
+        : { name, expression, error: result.message, cost, place },
+    )
+  }
+}
+
+/** A variable that exhausts the budget is stopped before its cost is booked. */
+function isOutOfBudget(result: RunResult, budget: Budget): boolean {
+  return (
+    budget.spent > budget.limit || (result.kind === 'error' && result.message === BUDGET_MESSAGE)
+  )
+}
+
+function resultOf({ source }: AdmissionExpression, result: RunResult): CelResult {
+  if (result.kind === 'value') return result.value
+  return new CelError(`expression '${source}' resulted in error: ${result.message}`)
+}
