@@ -1,0 +1,111 @@
+import { objectDiff } from '#shared/chain/display/diff.ts'
+import type { TraceStep } from '#shared/chain/trace.ts'
+import type { ChainResult, Simulation } from '#shared/chain/types.ts'
+import { counted, html, listOf, type Markup } from '../html.ts'
+import { diffView } from './diff.ts'
+import { costOf, durationText, type PlaceView } from './step.ts'
+import { timelineView } from './timeline.ts'
+
+const VERDICTS = { refused: 'Refused', undecided: 'Undecided', admitted: 'Admitted' }
+
+const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
+
+/** What became of each request. Of several, the first with the worst verdict is open. */
+export function reportView(simulations: readonly Simulation[], placeView = placeText): Markup {
+  const [worst] = worstOf(simulations)
+  if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
+  const verdict = verdictView(headlineOf(simulations), worst, placeView)
+  if (simulations.length === 1) return html`${verdict}${sectionsOf(worst, placeView)}`
+  const requests = simulations.map((simulation, index) => {
+    const { title, result } = simulation
+    return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>
+      <summary><b>${title}</b> <span class="badge ${result.verdict}">${result.verdict}</span></summary>
+      ${simulation !== worst && verdictView(VERDICTS[result.verdict], simulation, placeView)}
+      ${sectionsOf(simulation, placeView)}
+    </details>`
+  })
+  return html`${verdict}${requests}`
+}
+
+/** `Refused`, or `1 of 3 requests refused`. */
+export function headlineOf(simulations: readonly Simulation[]): string {
+  const worst = worstOf(simulations)
+  const verdict = worst[0]?.result.verdict
+  if (verdict === undefined) return 'No requests'
+  if (simulations.length === 1) return VERDICTS[verdict]
+  return `${worst.length} of ${simulations.length} requests ${verdict}`
+}
+
+function worstOf(simulations: readonly Simulation[]): Simulation[] {
+  const having = (verdict: string) => simulations.filter(({ result }) => result.verdict === verdict)
+  return (
+    Object.keys(VERDICTS)
+      .map(having)
+      .find(({ length }) => length > 0) ?? []
+  )
+}
+
+function verdictView(
+  headline: string,
+  { title, result }: Simulation,
+  placeView: PlaceView,
+): Markup {
+  const { verdict, status, steps } = result
+  const calls = steps.filter(({ call, outcome }) => call && outcome !== 'unknown')
+  const cost = costOf(steps)
+  const figures = [
+    verdict !== 'undecided' && `HTTP ${status.code} ${status.reason}`,
+    counted(calls.length, 'webhook call'),
+    `${durationText(result.ms)} simulated`,
+    cost && `CEL cost ${cost}`,
+  ]
+  const causeView = ([label, { name, place }]: Cause) =>
+    html`${label} <b>${name}</b> ${place && placeView(place)}`
+  return html`<section class="verdict ${verdict}">
+    <header><h2>${headline}</h2><p>${title}</p></header>
+    ${status.message && html`<pre class="message">${status.message}</pre>`}
+    ${listOf('causes', causesOf(result), causeView)}
+    ${listOf('figures', figures.filter(Boolean), (text) => text)}
+  </section>`
+}
+
+type Cause = [label: string, step: TraceStep]
+
+/** The steps that the verdict is owed to. */
+function causesOf({ verdict, steps, refusedAt }: ChainResult): Cause[] {
+  return steps.flatMap((step, index): Cause[] => {
+    if (index === refusedAt) return [['Refused by', step]]
+    if (verdict === 'refused') return []
+    if (step.outcome === 'unknown') return [['Depends on the answer of', step]]
+    return step.outcome === 'ignored' ? [['Ignored the failure of', step]] : []
+  })
+}
+
+function sectionsOf(simulation: Simulation, placeView: PlaceView): Markup {
+  const { result } = simulation
+  const annotations = Object.entries(result.auditAnnotations)
+  const annotationView = ([key, value]: [string, string]) =>
+    html`<p class="caption"><code>${key}</code></p><pre>${value}</pre>`
+  return html`
+    ${card('Warnings', 'as the client gets them', listOf('notes warned', result.warnings, String))}
+    ${card('Timeline', 'open a step for its reasons and changes', timelineView(result, placeView))}
+    ${card('Assumptions', 'where the input is silent', listOf('notes unknown', result.assumptions, String))}
+    ${objectCard(simulation)}
+    ${card('Audit annotations', `${annotations.length}`, listOf('boxes', annotations, annotationView), false)}`
+}
+
+function objectCard({ request, result }: Simulation): Markup | undefined {
+  const { object, oldObject, verdict } = result
+  if (object === null) return undefined
+  const title = verdict === 'refused' ? 'Object when it was refused' : 'Final object'
+  const note = `compared with ${oldObject ? 'the stored one' : 'what was sent'}`
+  return card(title, note, diffView(objectDiff(oldObject ?? request.object ?? null, object)))
+}
+
+function card(title: string, note: string, body?: Markup, isOpen = true): Markup | undefined {
+  if (body === undefined) return undefined
+  return html`<details class="card" data-key="${title}" ${isOpen && 'open'}>
+    <summary><h3>${title}</h3> <span class="muted">${note}</span></summary>
+    ${body}
+  </details>`
+}
