@@ -1,0 +1,96 @@
+import type { JsonObject } from '../../../json.ts'
+import { objectsAt, withFields } from '../../fields.ts'
+import { resourceText } from '../../status.ts'
+import { type EditStep, editedAt, type Preparation } from './edit.ts'
+import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
+
+type Drop = (object: JsonObject) => JsonObject
+
+/** A feature gate, the minor version that turns it on by default, and what goes while it is off. */
+type Gate = readonly [name: string, since: number, drop: Drop]
+
+const NOT_YET = Number.POSITIVE_INFINITY
+
+function without(name: string, ...path: EditStep[]): Drop {
+  const drop: Drop = (holder) =>
+    name in holder ? withFields(holder, { [name]: undefined }) : holder
+  return (object) => editedAt(object, path, drop)
+}
+
+const POD_SPEC_GATES: readonly Gate[] = [
+  ['InPlacePodVerticalScaling', 33, without('resizePolicy', CONTAINER_LISTS)],
+  ['SELinuxChangePolicy', 33, without('seLinuxChangePolicy', 'securityContext')],
+  ['SupplementalGroupsPolicy', 33, without('supplementalGroupsPolicy', 'securityContext')],
+  ['UserNamespacesSupport', 33, without('hostUsers')],
+  ['DynamicResourceAllocation', 34, without('resourceClaims')],
+  ['DynamicResourceAllocation', 34, without('claims', CONTAINER_LISTS, 'resources')],
+  ['PodLevelResources', 34, without('resources')],
+  ['ContainerRestartRules', 35, without('restartPolicyRules', CONTAINER_LISTS)],
+  ['EnvFiles', 35, without('fileKeyRef', CONTAINER_LISTS, 'env', 'valueFrom')],
+  ['HostnameOverride', 35, without('hostnameOverride')],
+  ['ImageVolume', 35, withoutImageVolumes],
+  [
+    'ClusterTrustBundleProjection',
+    NOT_YET,
+    without('clusterTrustBundle', 'volumes', 'projected', 'sources'),
+  ],
+  ['ContainerStopSignals', NOT_YET, (spec) => editedAt(spec, [CONTAINER_LISTS], withoutStopSignal)],
+  ['PodCertificateRequest', NOT_YET, without('podCertificate', 'volumes', 'projected', 'sources')],
+]
+
+const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
+  'horizontalpodautoscalers.autoscaling': [
+    [
+      'HPAConfigurableTolerance',
+      35,
+      without('tolerance', 'spec', 'behavior', ['scaleUp', 'scaleDown']),
+    ],
+  ],
+  'statefulsets.apps': [
+    [
+      'MaxUnavailableStatefulSet',
+      NOT_YET,
+      without('maxUnavailable', 'spec', 'updateStrategy', 'rollingUpdate'),
+    ],
+  ],
+}
+
+/** Drops the fields of features that are off by default, unless the stored object uses them. */
+export const dropDisabledFields: Preparation = (object, { resource, oldObject }, context) => {
+  const { minor } = context.cluster
+  const dropAt =
+    (path: readonly string[]) =>
+    (result: JsonObject, [name, since, drop]: Gate) => {
+      const dropped = minor < since ? editedAt(result, path, drop) : result
+      if (dropped === result || (oldObject && editedAt(oldObject, path, drop) !== oldObject))
+        return result
+      context.assume(`the feature gate ${name} is off, so its fields are dropped`)
+      return dropped
+    }
+  const key = resourceText(resource.gvr)
+  const template = TEMPLATE_PATHS[key]
+  const result = (OBJECT_GATES[key] ?? []).reduce(dropAt([]), object)
+  return template ? POD_SPEC_GATES.reduce(dropAt([...template, 'spec']), result) : result
+}
+
+function withoutStopSignal(container: JsonObject): JsonObject {
+  const result = without('stopSignal', 'lifecycle')(container)
+  const isEmptied = result !== container && Object.keys(result.lifecycle ?? {}).length === 0
+  return isEmptied ? without('lifecycle')(result) : result
+}
+
+function withoutImageVolumes(spec: JsonObject): JsonObject {
+  const names = new Set(
+    objectsAt(spec, 'volumes')
+      .filter(({ image }) => image)
+      .map(({ name }) => name),
+  )
+  if (names.size === 0) return spec
+  const filtered = (holder: JsonObject, list: string) => {
+    const kept = objectsAt(holder, list).filter(({ name }) => !names.has(name))
+    return withFields(holder, { [list]: kept.length > 0 ? kept : undefined })
+  }
+  return editedAt(filtered(spec, 'volumes'), [CONTAINER_LISTS], (each) =>
+    filtered(each, 'volumeMounts'),
+  )
+}

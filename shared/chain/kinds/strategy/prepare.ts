@@ -1,0 +1,37 @@
+import type { JsonObject } from '../../../json.ts'
+import type { ServedKind } from '../../catalog.ts'
+import type { ChainContext, RequestAttributes } from '../../context.ts'
+import { resourceText } from '../../status.ts'
+import { PREPARATIONS } from './by-kind.ts'
+import { copiedFrom, type Preparation } from './edit.ts'
+import { dropDisabledFields } from './gates.ts'
+import { withGeneration } from './generation.ts'
+import { SUBRESOURCE_PREPARATIONS } from './subresources.ts'
+
+/**
+ * The object of a CREATE or UPDATE as its registry prepares it between mutating and validating
+ * admission. The metadata that all kinds share, such as the name and the uid, is already in place.
+ */
+export function prepareObject(request: RequestAttributes, context: ChainContext): JsonObject {
+  const { gvr, subresource } = request.resource
+  const ofKind = PREPARATIONS[resourceText(gvr)]?.[request.oldObject ? 'update' : 'create']
+  const steps = subresource
+    ? [SUBRESOURCE_PREPARATIONS[subresource]]
+    : [resetStatus, dropDisabledFields, ofKind, withGeneration]
+  return steps.reduce(
+    (object, step) => step?.(object, request, context) ?? object,
+    request.object ?? {},
+  )
+}
+
+/** Where there is a status subresource, nothing else writes the status. */
+const resetStatus: Preparation = (object, { resource, oldObject }, { cluster }) => {
+  if (!cluster.catalog.resource(resource.gvr, 'status')) return object
+  // A kubelet registers its Node with a status.
+  if (oldObject === null && resourceText(resource.gvr) === 'nodes') return object
+  return copiedFrom(oldObject ?? zeroValueOf(resource.kind), object, 'status')
+}
+
+function zeroValueOf(kind: ServedKind): JsonObject {
+  return kind.custom ? {} : kind.decode({}).object
+}
