@@ -1,6 +1,6 @@
 import { isJsonEqual, isJsonObject, type JsonValue } from '../../../json.ts'
 import { MAX_FIELD_ERRORS } from '../../../limits/validation.ts'
-import { fieldAt } from '../../fields.ts'
+import { fieldAt, stringsAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { printed, quoted } from './printed.ts'
 
@@ -51,6 +51,10 @@ export class ObjectField {
   get items(): ObjectField[] {
     if (!Array.isArray(this.value)) return []
     return this.value.map((item, at) => new ObjectField(item, `${this.path}[${at}]`, this.errors))
+  }
+
+  get texts(): string[] {
+    return stringsAt(this.value)
   }
 
   /** The entries of a map, sorted: the API server's own order changes from request to request. */
@@ -118,6 +122,10 @@ export class ObjectField {
 
   unsupported(supported: readonly string[], shown = this.value ?? ''): void {
     this.report('Unsupported value', `supported values: ${supported.map(quoted).join(', ')}`, shown)
+  }
+
+  tooLong(bytes: number): void {
+    this.report('Too long', `may not be more than ${bytes} ${bytes === 1 ? 'byte' : 'bytes'}`)
   }
 
   oneOf(...supported: string[]): void {
