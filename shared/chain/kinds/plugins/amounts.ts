@@ -1,0 +1,83 @@
+import {
+  add,
+  compareQuantities,
+  parseQuantity,
+  Quantity,
+  roundedUp,
+} from '../../../cel/library/quantity.ts'
+import type { JsonValue } from '../../../json.ts'
+import { objectAt } from '../../fields.ts'
+import { internalError } from '../../status.ts'
+
+/** A ResourceList: quantities in their canonical spelling, by resource name. */
+export type Amounts = ReadonlyMap<string, string>
+
+export function amountsAt(holder: JsonValue | undefined, ...path: string[]): Amounts {
+  return new Map(
+    Object.entries(objectAt(holder, ...path)).map(([name, amount]) => [name, String(amount)]),
+  )
+}
+
+export function compareAmounts(a: string, b: string): number {
+  return compareQuantities(parsed(a), parsed(b))
+}
+
+export function isPositive(amount: string): boolean {
+  return parsed(amount).value > 0n
+}
+
+/** Rounded up. */
+export function thousandths(amount: string): number {
+  const exact = parsed(amount)
+  const { value, scale } = roundedUp(exact.value, exact.scale, -3)
+  return Number(`${value}e${scale + 3}`)
+}
+
+/** A sum has the notation of its first term that is not zero: `1Gi` and `1Mi` make `1025Mi`. */
+export function plus(a: string, b: string): string {
+  const first = parsed(a)
+  if (first.value === 0n) return b
+  const sum = add(first, parsed(b))
+  if (!(sum instanceof Quantity))
+    throw internalError(`quantities ${a} and ${b} are too far apart to add`)
+  return spelled(sum, a)
+}
+
+export function minus(a: string, b: string): string {
+  return plus(a, b.startsWith('-') ? b.slice(1) : b.replace(/^\+?/, '-'))
+}
+
+export function totalAmounts(lists: readonly Amounts[]): Amounts {
+  return combined(lists, plus)
+}
+
+export function largestAmounts(lists: readonly Amounts[]): Amounts {
+  return combined(lists, (a, b) => (compareAmounts(b, a) > 0 ? b : a))
+}
+
+function combined(lists: readonly Amounts[], combine: (a: string, b: string) => string): Amounts {
+  const result = new Map<string, string>()
+  for (const list of lists) {
+    for (const [name, amount] of list) result.set(name, combine(result.get(name) ?? '0', amount))
+  }
+  return result
+}
+
+function parsed(amount: string): Quantity {
+  const quantity = parseQuantity(amount)
+  if (quantity instanceof Quantity) return quantity
+  throw internalError(quantity.message)
+}
+
+function spelled({ value, scale }: Quantity, like: string): string {
+  if (value === 0n) return '0'
+  if (like.endsWith('i') && scale === 0) {
+    const power = [6, 5, 4, 3, 2, 1].find((each) => value % 1024n ** BigInt(each) === 0n)
+    return power ? `${value / 1024n ** BigInt(power)}${'KMGTPE'[power - 1]}i` : `${value}`
+  }
+  const digits = String(value).replace(/0+$/, '')
+  const exponent = scale + String(value).length - digits.length
+  const step = Math.floor(exponent / 3)
+  const suffix = ['n', 'u', 'm', '', ...'kMGTPE'][step + 3] ?? `e${step * 3}`
+  return digits + '0'.repeat(exponent - step * 3) + suffix
+}

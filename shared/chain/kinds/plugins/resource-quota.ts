@@ -1,0 +1,139 @@
+import type { JsonObject } from '../../../json.ts'
+import {
+  type AdmissionPlugin,
+  type ChainContext,
+  forbiddenRequest,
+  type RequestAttributes,
+} from '../../context.ts'
+import { fieldAt, nameOf, stringAt } from '../../fields.ts'
+import { resourceText } from '../../status.ts'
+import {
+  type Amounts,
+  amountsAt,
+  compareAmounts,
+  isPositive,
+  minus,
+  plus,
+  totalAmounts,
+} from './amounts.ts'
+import { hasDeadline, isInScope } from './quota-scopes.ts'
+import { quotaUsage } from './quota-usage.ts'
+import { containersOf, targetOf } from './requests.ts'
+
+const QUOTAS = { group: '', resource: 'resourcequotas' }
+const NEVER_CHARGED = [
+  'bindings',
+  'events',
+  'events.events.k8s.io',
+  'localsubjectaccessreviews.authorization.k8s.io',
+]
+const CHARGED_ON_UPDATE = ['pods/resize', 'services', 'persistentvolumeclaims']
+/** A quota on one of these makes every container state it. */
+const MANDATORY = [
+  ['cpu', 'requests', 'cpu'],
+  ['limits.cpu', 'limits', 'cpu'],
+  ['limits.memory', 'limits', 'memory'],
+  ['memory', 'requests', 'memory'],
+  ['requests.cpu', 'requests', 'cpu'],
+  ['requests.memory', 'requests', 'memory'],
+] as const
+
+/** Runs after the validating webhooks, so that only what they admit is charged. */
+export const RESOURCE_QUOTA: AdmissionPlugin = {
+  name: 'ResourceQuota',
+  validate(request, context) {
+    const { object, namespace } = request
+    if (object === null || !isCharged(request)) return
+    const resource = resourceText(request.resource.gvr)
+    const quotas = context.cluster
+      .list(QUOTAS, namespace)
+      .filter((quota) => isInScope(quota, resource, object))
+    const refuse = (cause: string | undefined) => {
+      if (cause) throw forbiddenRequest(request, cause)
+    }
+    if (resource === 'pods') for (const quota of quotas) refuse(whyUnspecified(quota, object))
+    for (const quota of quotas) refuse(whyExceeded(quota, request, context))
+  },
+}
+
+function isCharged(request: RequestAttributes): boolean {
+  const { operation, resource, object, oldObject } = request
+  const target = targetOf(request)
+  if (!resource.isNamespaced) return false
+  if (operation === 'CREATE') return resource.subresource === '' && !NEVER_CHARGED.includes(target)
+  return target === 'pods'
+    ? hasDeadline(object) !== hasDeadline(oldObject)
+    : CHARGED_ON_UPDATE.includes(target)
+}
+
+/** The API server reads only the status. A manifest has none yet, so we do the controller's work. */
+function hasStatus(quota: JsonObject): boolean {
+  return fieldAt(quota, 'status', 'hard') !== undefined
+}
+
+function limitsOf(quota: JsonObject): Amounts {
+  return amountsAt(quota, hasStatus(quota) ? 'status' : 'spec', 'hard')
+}
+
+function whyUnspecified(quota: JsonObject, pod: JsonObject): string | undefined {
+  if (['requests', 'limits'].some((side) => fieldAt(pod, 'spec', 'resources', side)))
+    return undefined
+  const hard = limitsOf(quota)
+  const gaps = MANDATORY.filter(([name]) => hard.has(name)).flatMap(([name, ...path]) => {
+    const silent = containersOf(pod, ['containers', 'initContainers'])
+      .filter((container) => fieldAt(container, 'resources', ...path) === undefined)
+      .map((container) => stringAt(container, 'name'))
+    return silent.length > 0 ? [`${name} for: ${silent.sort().join(',')}`] : []
+  })
+  return gaps.length > 0
+    ? `failed quota: ${nameOf(quota)}: must specify ${gaps.join('; ')}`
+    : undefined
+}
+
+function whyExceeded(
+  quota: JsonObject,
+  request: RequestAttributes,
+  context: ChainContext,
+): string | undefined {
+  const resource = resourceText(request.resource.gvr)
+  const usageOf = (object: JsonObject | null): Amounts =>
+    object && isInScope(quota, resource, object) ? quotaUsage(resource, object) : new Map()
+  const at = (amounts: Amounts, name: string) => amounts.get(name) ?? '0'
+  const [hard, before, after] = [
+    limitsOf(quota),
+    usageOf(request.oldObject),
+    usageOf(request.object),
+  ]
+  const names = [...hard.keys()].filter((name) => after.has(name)).sort()
+  const requested = new Map(names.map((name) => [name, minus(at(after, name), at(before, name))]))
+  const growing = names.filter((name) => isPositive(at(requested, name)))
+  const reported = amountsAt(quota, 'status', 'used')
+  if (hasStatus(quota) && names.some((name) => !reported.has(name))) {
+    return `status unknown for quota: ${nameOf(quota)}, resources: ${names.join(',')}`
+  }
+  if (growing.length === 0) return undefined
+  const used = hasStatus(quota)
+    ? reported
+    : totalAmounts([before, ...neighbours(quota, request, context).map(usageOf)])
+  const exceeded = growing.filter(
+    (name) => compareAmounts(plus(at(used, name), at(requested, name)), at(hard, name)) > 0,
+  )
+  if (exceeded.length === 0) return undefined
+  const list = (amounts: Amounts) =>
+    exceeded.map((name) => `${name}=${at(amounts, name)}`).join(',')
+  return `exceeded quota: ${nameOf(quota)}, requested: ${list(requested)}, used: ${list(used)}, limited: ${list(hard)}`
+}
+
+/** The other objects of the request's resource and namespace. */
+function neighbours(
+  quota: JsonObject,
+  { resource, namespace, name }: RequestAttributes,
+  context: ChainContext,
+): JsonObject[] {
+  if (!context.cluster.isComplete) {
+    context.assume(
+      `only the objects given count against ResourceQuota ${namespace}/${nameOf(quota)}, which has no status`,
+    )
+  }
+  return context.cluster.list(resource.gvr, namespace).filter((object) => nameOf(object) !== name)
+}
