@@ -47,18 +47,21 @@ export class Url extends Opaque {
   }
 }
 
-function failed(text: string, why: string): CelError {
-  return new CelError(
-    `URL parse error during conversion from string: parse ${JSON.stringify(text)}: ${why}`,
-  )
+function failed(text: string, why: string): string {
+  return `parse ${JSON.stringify(text)}: ${why}`
 }
 
 /** Parses a request URI: an absolute URI or an absolute path. */
 export function parseUrl(text: string): Url | CelError {
-  if (text === '') return failed(text, 'empty url')
   // The first pass takes `#` for an ordinary character, the second cuts the fragment off.
-  const strict = parseParts(text, true)
-  if (typeof strict === 'string') return failed(text, strict)
+  const parts = requestUrlFault(text) ?? urlParts(text)
+  return typeof parts === 'string'
+    ? new CelError(`URL parse error during conversion from string: ${parts}`)
+    : new Url(parts)
+}
+
+/** The parts of an absolute or relative URL, or Go's error message. */
+export function urlParts(text: string): Parts | string {
   const hash = text.indexOf('#')
   const body = hash < 0 ? text : text.slice(0, hash)
   const fragment = hash < 0 ? '' : text.slice(hash + 1)
@@ -66,13 +69,13 @@ export function parseUrl(text: string): Url | CelError {
   if (typeof parts === 'string') return failed(body, parts)
   const bad = badEscape(fragment)
   if (bad !== undefined) return failed(text, `invalid URL escape ${JSON.stringify(bad)}`)
-  return new Url({ ...parts, fragment })
+  return { ...parts, fragment }
 }
 
 /** Go's error message for an invalid request URI; undefined for a valid one. */
 export function requestUrlFault(text: string): string | undefined {
   const parts = text === '' ? 'empty url' : parseParts(text, true)
-  return typeof parts === 'string' ? `parse ${JSON.stringify(text)}: ${parts}` : undefined
+  return typeof parts === 'string' ? failed(text, parts) : undefined
 }
 
 /** The URL's parts, or an error message. With `request`, only a request URI is accepted. */
