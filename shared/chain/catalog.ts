@@ -42,8 +42,12 @@ export interface ServedKind {
    * listed, empty ones omitted, quantities canonical. Throws `DecodeError`.
    */
   decode(value: JsonObject): { object: JsonObject; unknownFields: string[] }
-  /** A decoded object with its defaults, in the same normal form. */
-  withDefaults(object: JsonObject): JsonObject
+  /**
+   * A decoded object with its defaults, in the same normal form, after a trip through the API
+   * server's internal version: that moves a Secret's `stringData` into `data`, for example. Between
+   * two webhooks an object `staysVersioned`, and makes no such trip.
+   */
+  withDefaults(object: JsonObject, options?: { staysVersioned: boolean }): JsonObject
 }
 
 /** A resource or subresource in one version. */
