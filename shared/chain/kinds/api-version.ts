@@ -1,0 +1,13 @@
+import type { GroupVersionKind } from '../../admission/types.ts'
+
+type GroupVersion = Pick<GroupVersionKind, 'group' | 'version'>
+
+/** `apps/v1`, or `v1` in the core group. */
+export function apiVersionOf({ group, version }: GroupVersion): string {
+  return group === '' ? version : `${group}/${version}`
+}
+
+export function groupVersionOf(apiVersion: string): GroupVersion {
+  const slash = apiVersion.indexOf('/')
+  return { group: apiVersion.slice(0, Math.max(slash, 0)), version: apiVersion.slice(slash + 1) }
+}

@@ -1,0 +1,28 @@
+import { AdmissionError } from '../../../errors.ts'
+import { type JsonObject, type JsonValue, parseJson } from '../../../json.ts'
+import { DecodeError } from '../../catalog.ts'
+import { objectAt, stringAt, withFields, withMetadata } from '../../fields.ts'
+
+/** Sets annotations; `undefined` removes one. */
+export function withAnnotations(
+  object: JsonObject,
+  changes: Readonly<Record<string, string | undefined>>,
+): JsonObject {
+  const annotations = withFields(objectAt(object, 'metadata', 'annotations'), changes)
+  return withMetadata(object, { annotations })
+}
+
+/** The JSON in an annotation, decoded. Undefined if it is malformed, which the API server ignores. */
+export function readAnnotation<T>(
+  object: JsonObject,
+  key: string,
+  decode: (value: JsonValue) => T,
+): T | undefined {
+  const text = stringAt(object, 'metadata', 'annotations', key)
+  try {
+    return text === '' ? undefined : decode(parseJson(text))
+  } catch (thrown) {
+    if (thrown instanceof DecodeError || thrown instanceof AdmissionError) return undefined
+    throw thrown
+  }
+}

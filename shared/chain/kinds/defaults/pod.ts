@@ -1,0 +1,40 @@
+import type { JsonObject } from '../../../json.ts'
+import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
+import { objectAt, objectsAt } from '../../fields.ts'
+import { fillIn } from './rule.ts'
+
+// The API server's grammar of references differs from that of shared/image: it takes one-letter
+// repositories, for example.
+const HOST = /^([a-z\d]+((-+|\.)[a-z\d]+)*|\[[a-f\d:]+\])(:\d+)?\//i
+const LATEST =
+  /^[a-z\d]+(([./]|__?|-+)[a-z\d]+)*(:latest(@sha(256:[a-f\d]{64}|384:[a-f\d]{96}|512:[a-f\d]{128}))?)?$/
+const IMAGE_ID = /^[a-f\d]{64}$/
+
+/** `Always` for a valid reference with the tag `latest`, or with neither tag nor digest. */
+export function pullPolicyOf(image: string): string {
+  const isName = image.length <= MAX_REFERENCE_CHARS && !IMAGE_ID.test(image)
+  return isName && LATEST.test(image.replace(HOST, '')) ? 'Always' : 'IfNotPresent'
+}
+
+/** What a Pod gets and a pod template does not. */
+export function withPodDefaults(pod: JsonObject): JsonObject {
+  const spec: JsonObject = { enableServiceLinks: true, ...objectAt(pod, 'spec') }
+  for (const list of ['containers', 'initContainers'].filter((name) => spec[name])) {
+    const containers = objectsAt(spec, list).map(withRequests)
+    spec[list] = spec.hostNetwork ? containers.map(withHostPorts) : containers
+  }
+  return { ...pod, spec }
+}
+
+function withRequests(container: JsonObject): JsonObject {
+  const resources = objectAt(container, 'resources')
+  return { ...container, resources: fillIn(resources, 'requests', objectAt(resources, 'limits')) }
+}
+
+function withHostPorts(container: JsonObject): JsonObject {
+  const ports = objectsAt(container, 'ports')
+  return {
+    ...container,
+    ports: ports.map((port) => ({ hostPort: port.containerPort ?? 0, ...port })),
+  }
+}
