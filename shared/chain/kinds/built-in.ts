@@ -1,0 +1,76 @@
+import type { ServedKind, ServedResource } from '../catalog.ts'
+import { groupVersionOf } from './api-version.ts'
+import { roundTrips } from './convert/internal.ts'
+import { defaulter } from './defaults/apply.ts'
+import { decodeStruct } from './go/decode.ts'
+import { schemaOfType } from './go/schema.ts'
+import { typesOf } from './go/types.ts'
+import { RESOURCES, TYPES } from './table.ts'
+
+/** Subresources that are younger than their kind, with the first minor version to serve them. */
+const LATE_SUBRESOURCES: Readonly<Record<string, number>> = { 'pods/resize': 33 }
+
+/** This group registers no defaults, not even those of the core types that it uses. */
+const GROUP_WITHOUT_DEFAULTS = 'node.k8s.io'
+
+export const builtInType = typesOf(TYPES)
+
+const setDefaults = defaulter({})
+const setDefaultsAndConvert = defaulter(roundTrips(builtInType))
+const kinds = new Map<string, ServedKind>()
+
+/** `typeName` is the kind's Go type, such as `autoscaling/v1.Scale`. */
+export function builtInKind(apiVersion: string, typeName: string): ServedKind {
+  const key = `${apiVersion} ${typeName}`
+  const kind = kinds.get(key) ?? newKind(apiVersion, typeName)
+  kinds.set(key, kind)
+  return kind
+}
+
+function newKind(apiVersion: string, typeName: string): ServedKind {
+  const type = builtInType(typeName)
+  const kind = typeName.slice(typeName.indexOf('.') + 1)
+  const gvk = { ...groupVersionOf(apiVersion), kind }
+  return {
+    gvk,
+    schema: schemaOfType(type),
+    decode: (value) =>
+      decodeStruct(type, {
+        ...value,
+        kind: value.kind || kind,
+        apiVersion: value.apiVersion || apiVersion,
+      }),
+    withDefaults(object, options) {
+      if (gvk.group === GROUP_WITHOUT_DEFAULTS) return object
+      const rewrite = options?.staysVersioned ? setDefaults : setDefaultsAndConvert
+      return decodeStruct(type, object, rewrite).object
+    },
+  }
+}
+
+/** A line of the table has the apiVersion, name, scope and verbs; then the kind's apiVersion, Go type and first minor version. */
+function resourceOfLine(line: string): { served: ServedResource; since: number } {
+  const [apiVersion = '', name = '', scope, verbs = '', kindVersion = '', type = '', since] =
+    line.split(' ')
+  const [resource = '', subresource = ''] = name.split('/')
+  const served = {
+    gvr: { ...groupVersionOf(apiVersion), resource },
+    subresource,
+    kind: builtInKind(kindVersion, type),
+    isNamespaced: scope === 'Namespaced',
+    verbs: verbs.split(','),
+  }
+  return { served, since: LATE_SUBRESOURCES[name] ?? Number(since) }
+}
+
+/** Newer servers have MutatingAdmissionPolicy in v1, with the fields of v1beta1. */
+function withStablePolicies(line: string): string[] {
+  const isPolicy = line.includes('/v1beta1 mutatingadmissionpolic')
+  return isPolicy ? [line.replaceAll('/v1beta1 ', '/v1 '), line] : [line]
+}
+
+const ALL = RESOURCES.trim().split('\n').flatMap(withStablePolicies).map(resourceOfLine)
+
+export function builtInResources(minor: number): ServedResource[] {
+  return ALL.filter(({ since }) => since <= minor).map(({ served }) => served)
+}
