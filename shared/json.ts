@@ -86,6 +86,8 @@ export interface ParseOptions {
   maxDepth?: number
   /** Most values in it, those inside others included; as many as there are by default. */
   maxValues?: number
+  /** Lets the last of two equal keys count, as Go's decoder does. */
+  allowsDuplicates?: boolean
 }
 
 /**
@@ -114,6 +116,7 @@ export function parseJson(text: string, options: ParseOptions = {}): JsonValue {
   const bounds: Bounds = {
     maxDepth: options.maxDepth ?? MAX_JSON_DEPTH,
     maxValues: options.maxValues ?? Number.POSITIVE_INFINITY,
+    allowsDuplicates: options.allowsDuplicates ?? false,
   }
   const members = scan(text, bounds)
   if (members === undefined) return new Parser(text, bounds).document()
@@ -276,7 +279,9 @@ class Parser {
       if (this.#peek() !== '"') throw this.#unexpected('a key')
       const at = this.#at
       const key = this.#string()
-      if (Object.hasOwn(out, key)) throw this.#fault(`key ${show(key)} occurs twice`, at)
+      if (Object.hasOwn(out, key) && !this.#bounds.allowsDuplicates) {
+        throw this.#fault(`key ${show(key)} occurs twice`, at)
+      }
       this.#expect(':')
       setOwn(out, key, this.#value(depth + 1))
     } while (this.#take(','))
@@ -386,6 +391,11 @@ export function canonicalJson(value: JsonValue): string {
 /** JSON text as Go's encoder writes a map: keys sorted, and `<`, `>`, `&`, U+2028, U+2029 escaped. */
 export function goJson(value: JsonValue): string {
   return write(value, sortedKeys, goJsonString)
+}
+
+/** JSON text as Go's encoder writes a struct: like `goJson`, but in member order. */
+export function goJsonInOrder(value: JsonValue): string {
+  return write(value, Object.keys, goJsonString)
 }
 
 /** A string as Go's JSON encoder writes it. */
