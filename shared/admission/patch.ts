@@ -65,7 +65,7 @@ export interface PatchOptions {
  */
 export function applyPatch(
   document: JsonObject,
-  patch: readonly JsonPatchOperation[],
+  patch: readonly JsonObject[],
   options: PatchOptions = {},
 ): JsonObject {
   const budget: CopyBudget = { limit: options.maxCopyBytes ?? MAX_PATCH_COPY_BYTES, used: 0 }
@@ -80,11 +80,7 @@ interface CopyBudget {
   used: number
 }
 
-function applyOperation(
-  document: Container,
-  written: JsonPatchOperation,
-  budget: CopyBudget,
-): Container {
+function applyOperation(document: Container, written: JsonObject, budget: CopyBudget): Container {
   const operation = checked(written)
   switch (operation.op) {
     case 'add':

@@ -40,6 +40,10 @@ export function internalError(cause: string): StatusError {
   })
 }
 
+export function tooLargeToStore(): StatusError {
+  return new StatusError({ code: 500, reason: '', message: 'etcdserver: request is too large' })
+}
+
 export function forbidden(resource: GroupResource, name: string, cause: string): StatusError {
   const subject = name === '' ? resourceText(resource) : named(resource, name)
   return about(resource, name, 403, 'Forbidden', `${subject} is forbidden: ${cause}`)

@@ -1,5 +1,6 @@
 import type { GroupVersionResource, Operation, UserInfo } from '../admission/types.ts'
 import type { JsonObject, JsonValue } from '../json.ts'
+import type { LabelSelector } from '../policy/types.ts'
 import type { Answerer } from './answerer.ts'
 import type { AdmissionPlugin, ClusterState } from './context.ts'
 import type { InputFault, InputObject } from './source.ts'
@@ -21,6 +22,8 @@ export interface ChainRequest {
   namespace?: string | undefined
   /** Defaults to the object's. A DELETE without any name is about the whole collection. */
   name?: string | undefined
+  /** Limits the DELETE of a collection. */
+  selector?: LabelSelector | undefined
   user: UserInfo
   dryRun?: boolean | undefined
   /** As written. On CONNECT, the options, such as a PodExecOptions. */

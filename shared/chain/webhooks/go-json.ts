@@ -1,0 +1,26 @@
+import { AdmissionError } from '../../errors.ts'
+import { isJsonObject, type JsonValue, parseJson } from '../../json.ts'
+
+/** Parses JSON as Go does, where the last of two equal keys counts. */
+export function parseLeniently(text: string): { value: JsonValue } | { error: string } {
+  try {
+    return { value: parseJson(text, { allowsDuplicates: true }) }
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return { error: thrown.message }
+    throw thrown
+  }
+}
+
+/** The name that Go's decoder has for the type of a JSON value. */
+export function jsonTypeOf(value: JsonValue): string {
+  if (value === null) return 'null'
+  if (Array.isArray(value)) return 'array'
+  if (isJsonObject(value)) return 'object'
+  if (typeof value === 'boolean') return 'bool'
+  return typeof value === 'string' ? 'string' : 'number'
+}
+
+export function cannotUnmarshal(value: JsonValue, goType: string, field?: string): string {
+  const target = field === undefined ? 'value' : `struct field ${field}`
+  return `json: cannot unmarshal ${jsonTypeOf(value)} into Go ${target} of type ${goType}`
+}

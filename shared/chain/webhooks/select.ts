@@ -1,0 +1,63 @@
+import type { ServedResource } from '../catalog.ts'
+import type { ChainContext, RequestAttributes } from '../context.ts'
+import { matchRequest } from '../match.ts'
+import { convertedTo } from '../review.ts'
+import { forbidden, StatusError } from '../status.ts'
+import type { ExpressionTrace } from '../trace.ts'
+import type { Hook } from './hook.ts'
+
+/** A webhook that matches, with the request in the version that it asked for. */
+export interface HookInvocation {
+  hook: Hook
+  matched: ServedResource
+  request: RequestAttributes
+  /** What its step in the trace has so far. */
+  step: Hook['step'] & { expressions?: readonly ExpressionTrace[] }
+}
+
+/** Applies rules, selectors and match conditions. Reports a webhook that is not to be called. */
+export function selectHook(
+  hook: Hook,
+  request: RequestAttributes,
+  context: ChainContext,
+): HookInvocation | undefined {
+  const match = matchHook(hook, request, context)
+  if (!match.isMatch) {
+    context.report({ ...hook.step, outcome: 'skipped', reason: match.reason })
+    return undefined
+  }
+  const matched = match.resource
+  const converted = convertedTo(matched, request, context)
+  const result = hook.conditions?.evaluate(matched, converted, context)
+  const step = { ...hook.step, ...(result && { expressions: result.expressions }) }
+  if (result === undefined || result.outcome === 'match') {
+    return { hook, matched, request: converted, step }
+  }
+  if (result.outcome === 'no-match') {
+    const reason = `match condition ${result.message} is false`
+    context.report({ ...step, outcome: 'skipped', reason })
+    return undefined
+  }
+  const isIgnored = hook.failurePolicy === 'Ignore'
+  const reason = `not called, because its match conditions failed: ${result.message}`
+  context.report({ ...step, outcome: isIgnored ? 'ignored' : 'failed', reason })
+  if (isIgnored) return undefined
+  throw forbidden(request.resource.gvr, request.name, result.message)
+}
+
+function matchHook(hook: Hook, request: RequestAttributes, context: ChainContext) {
+  // Otherwise a broken webhook could prevent its own repair.
+  if (request.resource.gvr.group === 'admissionregistration.k8s.io') {
+    const reason = 'webhooks are never called for admission configurations'
+    return { isMatch: false, reason } as const
+  }
+  try {
+    return matchRequest(hook.criteria, request, context)
+  } catch (thrown) {
+    if (thrown instanceof StatusError) {
+      const reason = `its namespaceSelector cannot be applied: ${thrown.message}`
+      context.report({ ...hook.step, outcome: 'failed', reason })
+    }
+    throw thrown
+  }
+}

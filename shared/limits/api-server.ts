@@ -1,0 +1,35 @@
+import { MIB } from './units.ts'
+
+/** A request as a whole, milliseconds: the default of the API server's `--request-timeout`. */
+export const REQUEST_TIMEOUT_MS = 60_000
+
+/** Writing or deleting one object, milliseconds: the API server's bound, whatever the client asks for. */
+export const WRITE_TIMEOUT_MS = 34_000
+
+/** A request body, bytes: the API server's own bound. */
+export const MAX_SERVER_BODY_BYTES = 3 * MIB
+
+/** Operations in a client's JSON patch: the API server's own bound. Webhooks have none. */
+export const MAX_CLIENT_PATCH_OPERATIONS = 10_000
+
+/** A stored object, bytes: etcd's default. */
+export const MAX_STORED_BYTES = 1.5 * MIB
+
+/**
+ * An object between two webhooks, characters of JSON. The API server has no such bound, but could
+ * not store a fifth of it.
+ */
+export const MAX_PATCHED_CHARS = 8 * MIB
+
+/** Retries after `Retry-After`, and requests in a chain of redirects: the bounds of Go's clients. */
+export const MAX_WEBHOOK_RETRIES = 10
+export const MAX_WEBHOOK_REDIRECTS = 10
+
+/** An error response's body as it is quoted in a message, characters: client-go's bound. */
+export const MAX_QUOTED_BODY_CHARS = 2048
+
+/**
+ * Attempts to write an object that keeps changing. The API server goes on until the request times
+ * out, which in simulated time may be never.
+ */
+export const MAX_WRITE_ATTEMPTS = 10
