@@ -8,20 +8,11 @@ import {
   type JsonObject,
   type JsonValue,
   parseJson,
+  setOwn,
   stringifyJson,
 } from '../json.ts'
 import { MAX_PATCH_COPY_BYTES } from '../limits/review.ts'
-import {
-  arrayIndex,
-  type Container,
-  inserted,
-  locate,
-  missing,
-  patchInvalid,
-  removed,
-  valueAt,
-  withMember,
-} from './pointer.ts'
+import { arrayIndex, Draft, insertAt, missing, patchInvalid, removeAt, valueAt } from './pointer.ts'
 import type { JsonPatchOperation } from './types.ts'
 
 /** The base64 of a JSON patch, as `response.patch` carries it. */
@@ -69,10 +60,10 @@ export function applyPatch(
   options: PatchOptions = {},
 ): JsonObject {
   const budget: CopyBudget = { limit: options.maxCopyBytes ?? MAX_PATCH_COPY_BYTES, used: 0 }
-  let current: Container = document
-  for (const operation of patch) current = applyOperation(current, operation, budget)
-  if (Array.isArray(current)) throw patchInvalid('the patched document is not an object')
-  return current
+  const draft = new Draft(document)
+  for (const operation of patch) applyOperation(draft, operation, budget)
+  if (Array.isArray(draft.root)) throw patchInvalid('the patched document is not an object')
+  return draft.root
 }
 
 interface CopyBudget {
@@ -80,24 +71,29 @@ interface CopyBudget {
   used: number
 }
 
-function applyOperation(document: Container, written: JsonObject, budget: CopyBudget): Container {
+function applyOperation(draft: Draft, written: JsonObject, budget: CopyBudget): void {
   const operation = checked(written)
   switch (operation.op) {
     case 'add':
-      return add(document, operation.path, copyJson(operation.value))
+      add(draft, operation.path, copyJson(operation.value))
+      break
     case 'remove':
-      return remove(document, operation.path)
+      remove(draft, operation.path)
+      break
     case 'replace':
-      return replace(document, operation.path, copyJson(operation.value))
+      replace(draft, operation.path, copyJson(operation.value))
+      break
     case 'test':
-      test(document, operation.path, operation.value)
-      return document
+      test(draft, operation.path, operation.value)
+      break
     case 'move':
-      return move(document, operation.from, operation.path)
+      move(draft, operation.from, operation.path)
+      break
     case 'copy':
-      return copy(document, operation.from, operation.path, budget)
+      copy(draft, operation.from, operation.path, budget)
+      break
     default:
-      return unreachable(operation)
+      unreachable(operation)
   }
 }
 
@@ -126,73 +122,79 @@ function checked(written: { [key: string]: JsonValue }): JsonPatchOperation {
   }
 }
 
-function add(document: Container, path: string, value: JsonValue): Container {
-  const target = locate(document, path)
+function add(draft: Draft, path: string, value: JsonValue): void {
+  const target = draft.locate(path)
   if (target === undefined) {
     throw missing(`add operation does not apply: doc is missing path: "${path}"`)
   }
-  return target.rebuild(inserted(target, value, `error in add for path: '${path}'`))
+  insertAt(target, value, `error in add for path: '${path}'`)
 }
 
-function remove(document: Container, path: string): Container {
-  const target = locate(document, path)
+function remove(draft: Draft, path: string): void {
+  const target = draft.locate(path)
   if (target === undefined) {
     throw missing(`remove operation does not apply: doc is missing path: "${path}"`)
   }
-  return target.rebuild(removed(target, `error in remove for path: '${path}'`))
+  removeAt(target, `error in remove for path: '${path}'`)
 }
 
-function replace(document: Container, path: string, value: JsonValue): Container {
+function replace(draft: Draft, path: string, value: JsonValue): void {
   if (path === '') {
-    if (Array.isArray(value) || isJsonObject(value)) return value
-    throw patchInvalid('replace operation value must be object or array')
+    if (!Array.isArray(value) && !isJsonObject(value)) {
+      throw patchInvalid('replace operation value must be object or array')
+    }
+    draft.root = value
+    return
   }
-  const target = locate(document, path)
+  const target = draft.locate(path)
   if (target === undefined) {
     throw missing(`replace operation does not apply: doc is missing path: ${path}`)
   }
   const { parent, key } = target
-  if (!Array.isArray(parent)) return target.rebuild(withMember(parent, key, value))
+  if (!Array.isArray(parent)) {
+    setOwn(parent, key, value)
+    return
+  }
   const index = arrayIndex(key, parent.length)
   if (typeof index !== 'number') {
     throw missing(`replace operation does not apply: doc is missing key: ${path}`)
   }
-  return target.rebuild(parent.with(index, value))
+  parent[index] = value
 }
 
-function test(document: Container, path: string, expected: JsonValue): void {
-  const target = path === '' ? undefined : locate(document, path)
+function test(draft: Draft, path: string, expected: JsonValue): void {
+  const target = path === '' ? undefined : draft.locate(path)
   if (path !== '' && target === undefined) {
     throw missing(`test operation does not apply: is missing path: ${path}`)
   }
   const found =
-    target === undefined ? document : valueAt(target, `error in test for path: '${path}'`)
+    target === undefined ? draft.root : valueAt(target, `error in test for path: '${path}'`)
   if (!isJsonEqual(found ?? null, expected))
     throw patchInvalid(`testing value ${path} failed: test failed`)
 }
 
-function move(document: Container, from: string, path: string): Container {
-  const source = locate(document, from)
+function move(draft: Draft, from: string, path: string): void {
+  const source = draft.locate(from)
   if (source === undefined) {
     throw missing(`move operation does not apply: doc is missing from path: ${from}`)
   }
   const doing = `error in move for path: '${source.key}'`
   const value = valueAt(source, doing) ?? null
-  const without = source.rebuild(removed(source, doing))
-  const target = locate(without, path)
+  removeAt(source, doing)
+  const target = draft.locate(path)
   if (target === undefined) {
     throw missing(`move operation does not apply: doc is missing destination path: ${path}`)
   }
-  return target.rebuild(inserted(target, value, `error in move for path: '${path}'`))
+  insertAt(target, value, `error in move for path: '${path}'`)
 }
 
-function copy(document: Container, from: string, path: string, budget: CopyBudget): Container {
-  const source = locate(document, from)
+function copy(draft: Draft, from: string, path: string, budget: CopyBudget): void {
+  const source = draft.locate(from)
   if (source === undefined) {
     throw missing(`copy operation does not apply: doc is missing from path: ${from}`)
   }
   const value = valueAt(source, `error in copy for from: '${from}'`) ?? null
-  const target = locate(document, path)
+  const target = draft.locate(path)
   if (target === undefined) {
     throw missing(`copy operation does not apply: doc is missing destination path: ${path}`)
   }
@@ -202,5 +204,5 @@ function copy(document: Container, from: string, path: string, budget: CopyBudge
       `Unable to complete the copy, the accumulated size increase of copy is ${budget.used}, exceeding the limit ${budget.limit}`,
     )
   }
-  return target.rebuild(inserted(target, copyJson(value), 'error while adding value during copy'))
+  insertAt(target, copyJson(value), 'error while adding value during copy')
 }

@@ -14,37 +14,53 @@ export function unescapePointer(segment: string): string {
 /** What a pointer can lead into. */
 export type Container = JsonObject | JsonValue[]
 
-/** Where a pointer leads. `rebuild` returns a copy of the document with `parent` replaced. */
+/** Where a pointer leads. */
 export interface Target {
   parent: Container
   key: string
-  rebuild: (parent: Container) => Container
 }
 
-/** The target of a pointer, or undefined when its parent does not exist; what is before the first slash is ignored. */
-export function locate(document: Container, path: string): Target | undefined {
-  const segments = path.split('/').slice(1).map(unescapePointer)
-  const key = segments.pop()
-  if (key === undefined) return undefined
-  let parent = document
-  const trail: { container: Container; key: string | number }[] = []
-  for (const segment of segments) {
-    const step = Array.isArray(parent) ? arrayIndex(segment, parent.length) : segment
-    if (typeof step === 'object') return undefined
-    const next = Array.isArray(parent) ? parent[Number(step)] : getOwn(parent, segment)
-    if (!Array.isArray(next) && !isJsonObject(next)) return undefined
-    trail.push({ container: parent, key: step })
-    parent = next
+/**
+ * A document under a patch. Each container is copied once, when a pointer first leads into it, so
+ * the original stays as it is and many operations on one large map take linear time.
+ */
+export class Draft {
+  root: Container
+  readonly #copies = new Set<Container>()
+
+  constructor(root: Container) {
+    this.root = root
   }
-  const rebuild = (changed: Container): Container =>
-    trail.reduceRight<Container>(
-      (child, { container, key: at }) =>
-        Array.isArray(container)
-          ? container.with(Number(at), child)
-          : withMember(container, String(at), child),
-      changed,
-    )
-  return { parent, key, rebuild }
+
+  /**
+   * The target of a pointer, which may be modified, or undefined when its parent does not exist.
+   * What is before the first slash is ignored.
+   */
+  locate(path: string): Target | undefined {
+    const segments = path.split('/').slice(1).map(unescapePointer)
+    const key = segments.pop()
+    if (key === undefined) return undefined
+    this.root = this.#own(this.root)
+    let parent = this.root
+    for (const segment of segments) {
+      const step = Array.isArray(parent) ? arrayIndex(segment, parent.length) : segment
+      if (typeof step === 'object') return undefined
+      const next = Array.isArray(parent) ? parent[Number(step)] : getOwn(parent, segment)
+      if (!Array.isArray(next) && !isJsonObject(next)) return undefined
+      const copy = this.#own(next)
+      if (Array.isArray(parent)) parent[Number(step)] = copy
+      else setOwn(parent, segment, copy)
+      parent = copy
+    }
+    return { parent, key }
+  }
+
+  #own(container: Container): Container {
+    if (this.#copies.has(container)) return container
+    const copy = Array.isArray(container) ? [...container] : { ...container }
+    this.#copies.add(copy)
+    return copy
+  }
 }
 
 /** The value at a target; undefined for a missing object key. Throws for an array index that does not exist. */
@@ -55,38 +71,28 @@ export function valueAt({ parent, key }: Target, doing: string): JsonValue | und
   return parent[index]
 }
 
-/** The container with the value added at the target: set in an object, inserted into an array. */
-export function inserted({ parent, key }: Target, value: JsonValue, doing: string): Container {
-  if (!Array.isArray(parent)) return withMember(parent, key, value)
-  if (key === '-') return [...parent, value]
+/** Adds a value at the target: set in an object, inserted into an array. */
+export function insertAt({ parent, key }: Target, value: JsonValue, doing: string): void {
+  if (!Array.isArray(parent)) {
+    setOwn(parent, key, value)
+    return
+  }
   // An index may be one past the end, and a negative one counts from the end of the grown array.
-  const index = arrayIndex(key, parent.length + 1)
+  const index = key === '-' ? parent.length : arrayIndex(key, parent.length + 1)
   if (typeof index === 'object') {
     const prefix = index.isNumber ? '' : `value was not a proper array index: '${key}': `
     throw patchInvalid(`${doing}: ${prefix}${index.problem}`)
   }
-  return parent.toSpliced(index, 0, value)
+  parent.splice(index, 0, value)
 }
 
-/** The container without what is at the target. */
-export function removed({ parent, key }: Target, doing: string): Container {
+export function removeAt({ parent, key }: Target, doing: string): void {
   if (Array.isArray(parent)) {
     const index = arrayIndex(key, parent.length)
     if (typeof index === 'object') throw patchInvalid(`${doing}: ${index.problem}`)
-    return parent.toSpliced(index, 1)
-  }
-  if (!Object.hasOwn(parent, key)) {
-    throw missing(`${doing}: Unable to remove nonexistent key: ${key}`)
-  }
-  const { [key]: _, ...rest } = parent
-  return rest
-}
-
-/** The object with one member set, whatever its name. */
-export function withMember(parent: JsonObject, key: string, value: JsonValue): JsonObject {
-  const changed = { ...parent }
-  setOwn(changed, key, value)
-  return changed
+    parent.splice(index, 1)
+  } else if (Object.hasOwn(parent, key)) delete parent[key]
+  else throw missing(`${doing}: Unable to remove nonexistent key: ${key}`)
 }
 
 /** The index that a key names in an array of this length, or what Go says about it. */
