@@ -3,6 +3,7 @@ import { CERTIFICATE_SUBJECT_RESTRICTION } from './certificate-subject.ts'
 import { DEFAULT_INGRESS_CLASS, DEFAULT_STORAGE_CLASS } from './default-class.ts'
 import { LIMIT_RANGER } from './limit-ranger.ts'
 import { NAMESPACE_LIFECYCLE } from './namespace-lifecycle.ts'
+import { POD_SECURITY } from './pod-security/plugin.ts'
 import { PRIORITY } from './priority.ts'
 import { RUNTIME_CLASS } from './runtime-class.ts'
 import { SERVICE_ACCOUNT } from './service-account.ts'
@@ -18,6 +19,7 @@ export const IN_TREE_PLUGINS: readonly AdmissionPlugin[] = [
   LIMIT_RANGER,
   SERVICE_ACCOUNT,
   TAINT_NODES_BY_CONDITION,
+  POD_SECURITY,
   PRIORITY,
   DEFAULT_TOLERATION_SECONDS,
   DEFAULT_STORAGE_CLASS,
