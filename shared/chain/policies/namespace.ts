@@ -1,0 +1,19 @@
+import type { JsonObject } from '../../json.ts'
+import type { ChainContext, RequestAttributes } from '../context.ts'
+import { NAMESPACES } from '../match.ts'
+import { notFound } from '../status.ts'
+
+/**
+ * Supplies `namespaceObject`, which is null outside namespaces and for a Namespace itself. Throws
+ * 404 if the namespace does not exist, which no failure policy forgives.
+ */
+export function namespaceSupplier(
+  { resource, namespace }: RequestAttributes,
+  context: ChainContext,
+): () => JsonObject | null {
+  if (!resource.isNamespaced) return () => null
+  if (context.cluster.isComplete && context.namespace(namespace) === undefined) {
+    throw notFound(NAMESPACES, namespace)
+  }
+  return () => context.namespace(namespace) ?? null
+}
