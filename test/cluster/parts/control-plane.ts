@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import type { DevCertificates } from '#functions/local/tls.ts'
-import { type Api, apiClient } from './api.ts'
+import { type Api, apiClient, apiSender, type Send } from './api.ts'
 import { freePort } from './ports.ts'
 import type { Result, Workspace } from './workspace.ts'
 
@@ -15,6 +15,7 @@ export interface AuditEvent {
 
 export interface ControlPlane {
   api: Api
+  send: Send
   /** Runs kubectl with the words of `line`; what is no text goes to its standard input as JSON. */
   kubectl(line: string, input?: string | object): Promise<Result>
   audit(): AuditEvent[]
@@ -45,11 +46,38 @@ export async function startControlPlane(
   tls: DevCertificates,
   flags: readonly string[],
 ): Promise<ControlPlane> {
+  const plane = await startApiServer(workspace, tls, [
+    // No kubelet would ever take the taint of a new node away.
+    '--disable-admission-plugins=TaintNodesByCondition',
+    ...flags,
+  ])
+  await workspace.serve(
+    'kube-controller-manager',
+    [
+      '--kubeconfig=.kube/config',
+      `--controllers=${CONTROLLERS.map((name) => `${name}-controller`).join(',')}`,
+      '--use-service-account-credentials',
+      '--kube-api-qps=200',
+      '--leader-elect=false',
+      '--secure-port=0',
+    ],
+    answers(plane.api, '/api/v1/namespaces/default/serviceaccounts/default'),
+  )
+  // DaemonSets make Pods for nodes only.
+  await plane.api('POST', '/api/v1/nodes', { metadata: { name: 'node' } })
+  return plane
+}
+
+/** etcd and an API server alone, so that objects change only by request. */
+export async function startApiServer(
+  workspace: Workspace,
+  tls: DevCertificates,
+  flags: readonly string[],
+): Promise<ControlPlane> {
   const port = await freePort()
   const server = `https://127.0.0.1:${port}`
   const token = randomUUID()
   const api = apiClient(server, tls.ca, token)
-  const answers = (where: string) => () => api('GET', where).then(() => true)
   const key = workspace.write('tls.key', tls.key)
   const cert = workspace.write('tls.pem', tls.cert)
   await workspace.serve(
@@ -68,30 +96,16 @@ export async function startControlPlane(
       `--service-account-signing-key-file=${key}`,
       `--token-auth-file=${workspace.write('users.csv', `${token},admin,admin,system:masters`)}`,
       '--authorization-mode=RBAC',
-      // No kubelet would ever take the taint of a new node away.
-      '--disable-admission-plugins=TaintNodesByCondition',
       `--audit-policy-file=${workspace.write('audit.yaml', AUDIT_POLICY)}`,
       '--audit-log-path=audit.log',
       ...flags,
     ],
-    answers('/readyz'),
+    answers(api, '/readyz'),
   )
-  await workspace.serve(
-    'kube-controller-manager',
-    [
-      `--kubeconfig=${workspace.write('.kube/config', kubeconfig(server, tls.ca, token))}`,
-      `--controllers=${CONTROLLERS.map((name) => `${name}-controller`).join(',')}`,
-      '--use-service-account-credentials',
-      '--kube-api-qps=200',
-      '--leader-elect=false',
-      '--secure-port=0',
-    ],
-    answers('/api/v1/namespaces/default/serviceaccounts/default'),
-  )
-  // DaemonSets make Pods for nodes only.
-  await api('POST', '/api/v1/nodes', { metadata: { name: 'node' } })
+  workspace.write('.kube/config', kubeconfig(server, tls.ca, token))
   return {
     api,
+    send: apiSender(server, tls.ca, token),
     kubectl: (line, input = '') =>
       workspace.run('kubectl', line.split(' '), {
         input: typeof input === 'string' ? input : JSON.stringify(input),
@@ -102,6 +116,10 @@ export async function startControlPlane(
         .slice(0, -1)
         .map((line) => JSON.parse(line)),
   }
+}
+
+function answers(api: Api, where: string): () => Promise<boolean> {
+  return () => api('GET', where).then(() => true)
 }
 
 async function startEtcd(workspace: Workspace): Promise<string> {
