@@ -8,6 +8,7 @@ import {
 import type { JsonValue } from '../../../json.ts'
 import { objectAt } from '../../fields.ts'
 import { internalError } from '../../status.ts'
+import { quantityText } from '../go/quantity.ts'
 
 /** A ResourceList: quantities in their canonical spelling, by resource name. */
 export type Amounts = ReadonlyMap<string, string>
@@ -40,7 +41,7 @@ export function plus(a: string, b: string): string {
   const sum = add(first, parsed(b))
   if (!(sum instanceof Quantity))
     throw internalError(`quantities ${a} and ${b} are too far apart to add`)
-  return spelled(sum, a)
+  return quantityText(sum, a)
 }
 
 export function minus(a: string, b: string): string {
@@ -67,17 +68,4 @@ function parsed(amount: string): Quantity {
   const quantity = parseQuantity(amount)
   if (quantity instanceof Quantity) return quantity
   throw internalError(quantity.message)
-}
-
-function spelled({ value, scale }: Quantity, like: string): string {
-  if (value === 0n) return '0'
-  if (like.endsWith('i') && scale === 0) {
-    const power = [6, 5, 4, 3, 2, 1].find((each) => value % 1024n ** BigInt(each) === 0n)
-    return power ? `${value / 1024n ** BigInt(power)}${'KMGTPE'[power - 1]}i` : `${value}`
-  }
-  const digits = String(value).replace(/0+$/, '')
-  const exponent = scale + String(value).length - digits.length
-  const step = Math.floor(exponent / 3)
-  const suffix = ['n', 'u', 'm', '', ...'kMGTPE'][step + 3] ?? `e${step * 3}`
-  return digits + '0'.repeat(exponent - step * 3) + suffix
 }
