@@ -5,6 +5,8 @@ import type { JsonObject, JsonValue } from '../json.ts'
 export interface TypeSchema {
   /** `any` stands for values without a schema. Quantities and times are scalars. */
   type: 'struct' | 'map' | 'list' | 'scalar' | 'any'
+  /** What a scalar has to be. Absent where several types will do, as for a quantity. */
+  scalar?: 'string' | 'numeric' | 'boolean'
   /** The members of a struct. */
   fields?: ReadonlyMap<string, TypeSchema>
   /** The items of a list, the values of a map, or the unknown members that a struct preserves. */

@@ -4,6 +4,8 @@ import { elementsOf, KEYLESS, type MergeElement } from './elements.ts'
 import { printed } from './errors.ts'
 import { itemSchema, memberSchema } from './schema.ts'
 
+const GO_TYPES = { string: 'string', numeric: 'float64', boolean: 'bool' }
+
 /** Why an apply configuration does not fit its schema. Unlike decoding, this forgives no unknown field. */
 export function schemaMismatch(applied: JsonValue, schema: TypeSchema): string | undefined {
   const errors = errorsIn(applied, schema, '')
@@ -11,7 +13,8 @@ export function schemaMismatch(applied: JsonValue, schema: TypeSchema): string |
 }
 
 function errorsIn(value: JsonValue, schema: TypeSchema, path: string): string[] {
-  if (value === null || schema.type === 'any' || schema.type === 'scalar') return []
+  if (value === null || schema.type === 'any') return []
+  if (schema.type === 'scalar') return scalarErrors(value, schema, path)
   if (schema.type === 'list') return listErrors(value, schema, path)
   if (!isJsonObject(value)) return [`${path}: expected map, got &{${printed(value)}}`]
   const isClosed = schema.items === undefined && (schema.fields?.size ?? 0) > 0
@@ -20,6 +23,24 @@ function errorsIn(value: JsonValue, schema: TypeSchema, path: string): string[] 
   return Object.entries(value).flatMap(([name, member]) =>
     errorsIn(member, memberSchema(schema, name), `${path}.${name}`),
   )
+}
+
+function scalarErrors(value: JsonValue, { scalar }: TypeSchema, path: string): string[] {
+  const found = goTypeOf(value)
+  if (scalar === undefined || GO_TYPES[scalar] === found) return []
+  const complaints = {
+    string: `string, got &value.valueUnstructured{Value:${printed(value)}}`,
+    numeric: `numeric (int or float), got ${found}`,
+    boolean: `boolean, got &{${printed(value)}}`,
+  }
+  return [`${path}: expected ${complaints[scalar]}`]
+}
+
+function goTypeOf(value: JsonValue): string {
+  if (Array.isArray(value)) return '[]interface {}'
+  if (isJsonObject(value)) return 'map[string]interface {}'
+  if (typeof value === 'string') return 'string'
+  return typeof value === 'boolean' ? 'bool' : 'float64'
 }
 
 function listErrors(list: JsonValue, schema: TypeSchema, path: string): string[] {

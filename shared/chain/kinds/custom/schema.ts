@@ -1,7 +1,7 @@
 import { isJsonObject, type JsonObject } from '../../../json.ts'
 import type { TypeSchema } from '../../catalog.ts'
-import { fieldAt, objectAt, stringsAt } from '../../fields.ts'
-import { schemaOfType, topologyOf } from '../go/schema.ts'
+import { fieldAt, objectAt, stringAt, stringsAt } from '../../fields.ts'
+import { scalarOf, schemaOfType, topologyOf } from '../go/schema.ts'
 import type { GoType } from '../go/types.ts'
 
 export const PRESERVE = 'x-kubernetes-preserve-unknown-fields'
@@ -26,6 +26,7 @@ export function mergeSchemaOf(
   const keys = stringsAt(schema, 'x-kubernetes-list-map-keys')
   return {
     ...shapeOf(schema, metadata, isResource),
+    ...scalarOf(stringAt(schema, 'type')),
     ...topologyOf(schema['x-kubernetes-list-type'] ?? schema['x-kubernetes-map-type']),
     ...(keys.length > 0 && { keys }),
     ...(schema.default !== undefined && { default: schema.default }),

@@ -12,10 +12,19 @@ export function topologyOf(text: unknown): Pick<TypeSchema, 'topology'> {
   return topology ? { topology } : {}
 }
 
+/** A basic type of Go or OpenAPI as a part of a schema; empty for any other. */
+export function scalarOf(name: string): Pick<TypeSchema, 'scalar'> {
+  if (name === 'string') return { scalar: 'string' }
+  if (name === 'bool' || name === 'boolean') return { scalar: 'boolean' }
+  return /^((int|float)\d*|integer|number)$/.test(name) ? { scalar: 'numeric' } : {}
+}
+
 /** The members of a struct are expanded when they are first read. */
 export function schemaOfType(type: GoType, marks: Partial<TypeSchema> = {}): TypeSchema {
   if (type.form === 'union') return { type: 'any', ...marks }
-  if (type.form === 'leaf') return { type: leafOf(type.base).isRaw ? 'any' : 'scalar', ...marks }
+  if (type.form === 'leaf') {
+    return { type: leafOf(type.base).isRaw ? 'any' : 'scalar', ...scalarOf(type.base), ...marks }
+  }
   if (type.form !== 'struct') return { type: type.form, items: schemaOfType(type.items), ...marks }
   return {
     type: 'struct',
