@@ -15,7 +15,8 @@ export interface RequestPatch {
 
 /** What a client sends. It is taken to be authorized. */
 export interface ChainRequest {
-  operation: Operation
+  /** A GET passes no admission. */
+  operation: Operation | 'GET'
   resource: GroupVersionResource
   subresource?: string | undefined
   /** Defaults to the object's, then to `default`. */

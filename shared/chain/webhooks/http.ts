@@ -44,8 +44,9 @@ export class HookClient {
   }
 
   async #send(call: HookCall): Promise<Answered | Unasked> {
-    const reply = await this.#answer({ ...call, timeoutMs: call.timeoutMs - this.ms })
-    this.exchanges.push({ call, reply })
+    const sent = { ...call, timeoutMs: call.timeoutMs - this.ms }
+    const reply = await this.#answer(sent)
+    this.exchanges.push({ call: sent, reply })
     if (reply.type === 'unknown') return reply
     const isInTime = this.#wait(reply.type === 'timeout' ? call.timeoutMs : reply.ms, call)
     if (reply.type === 'timeout' || !isInTime) {

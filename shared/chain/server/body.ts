@@ -1,0 +1,82 @@
+import { utf8 } from '../../bytes.ts'
+import { type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
+import { MAX_SERVER_BODY_BYTES } from '../../limits/api-server.ts'
+import { DecodeError } from '../catalog.ts'
+import { changesBetween } from '../changes.ts'
+import { stringAt, typeMetaOf, withMetadata } from '../fields.ts'
+import { badRequest, StatusError } from '../status.ts'
+import type { RoutedRequest } from './route.ts'
+
+/** True if a value takes more than `limit` bytes as JSON. */
+export function isLargerThan(value: JsonValue, limit: number): boolean {
+  const text = stringifyJson(value)
+  return text.length * 3 > limit && utf8(text).length > limit
+}
+
+export function entityTooLarge(cause: string): StatusError {
+  const message = `Request entity too large: ${cause}`
+  return new StatusError({ code: 413, reason: 'RequestEntityTooLarge', message })
+}
+
+export function checkBodySize(body: JsonValue): void {
+  if (isLargerThan(body, MAX_SERVER_BODY_BYTES)) {
+    throw entityTooLarge(`limit is ${MAX_SERVER_BODY_BYTES}`)
+  }
+}
+
+/** The object of a POST or PUT, decoded and with its defaults. */
+export function readBody(routed: RoutedRequest): JsonObject {
+  const { gvk } = routed.resource.kind
+  const expected = typeMetaOf(gvk)
+  const written: JsonObject = { ...expected, ...routed.request.object }
+  checkBodySize(written)
+  if (written.apiVersion !== expected.apiVersion) {
+    throw badRequest(
+      `the API version in the data (${stringAt(written, 'apiVersion')}) does not match the expected API version (${expected.apiVersion})`,
+    )
+  }
+  const kind = stringAt(written, 'kind')
+  const refusal = (cause: string) =>
+    badRequest(`${kind} in version "${gvk.version}" cannot be handled as a ${gvk.kind}: ${cause}`)
+  if (kind !== gvk.kind) throw refusal('unknown conversion')
+  return decodeWritten(written, routed, refusal)
+}
+
+/** Decodes what a client wrote, under its `fieldValidation`, and fills in the defaults. */
+export function decodeWritten(
+  written: JsonObject,
+  { request, resource: { kind }, run }: RoutedRequest,
+  refusal: (cause: string) => StatusError,
+): JsonObject {
+  run.begin('request', 'decoding')
+  try {
+    const { object, unknownFields } = kind.decode(written)
+    const mode = stringAt(request.options, 'fieldValidation')
+    const reported = mode === 'Ignore' ? [] : unknownFields
+    const warnings = reported.map((path) => `unknown field ${JSON.stringify(path)}`)
+    if (mode === 'Strict' && warnings.length > 0) {
+      throw new DecodeError(`strict decoding error: ${warnings.join(', ')}`, reported[0])
+    }
+    for (const warning of warnings) run.warn(warning)
+    const defaulted = kind.withDefaults(object)
+    const changes = changesBetween(written, defaulted)
+    const reason = 'defaults are filled in, and empty or unknown fields dropped'
+    if (changes.length > 0) run.end({ outcome: 'changed', reason, changes, warnings })
+    return defaulted
+  } catch (thrown) {
+    if (!(thrown instanceof DecodeError)) throw thrown
+    run.end({ outcome: 'denied', reason: thrown.message, place: request.locate?.(thrown.path) })
+    throw refusal(thrown.message)
+  }
+}
+
+/** The object in the namespace of the URL. A cluster-scoped object loses any that it names. */
+export function inNamespace(object: JsonObject, namespace: string): JsonObject {
+  const own = stringAt(object, 'metadata', 'namespace')
+  if (own === namespace) return object
+  if (own === '' || namespace === '')
+    return withMetadata(object, { namespace: namespace || undefined })
+  throw badRequest(
+    'the namespace of the provided object does not match the namespace sent on the request',
+  )
+}

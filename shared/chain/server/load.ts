@@ -1,0 +1,73 @@
+import type { ChainContext, ClusterState } from '../context.ts'
+import { nameOf } from '../fields.ts'
+import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
+import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
+import { mutatingPolicies } from '../policies/mutating.ts'
+import { validatingPolicies } from '../policies/validating.ts'
+import type { InputFault } from '../source.ts'
+import { invalid } from '../status.ts'
+import type { AdmissionChain, ChainOptions, LoadedChain } from '../types.ts'
+import { hooksOf } from '../webhooks/hook.ts'
+import { admitRequest } from './admit.ts'
+import { type ClusterEntry, clusterStateOf } from './cluster.ts'
+import { readEntries } from './entries.ts'
+import { RequestRun } from './run.ts'
+import type { ChainStages } from './stages.ts'
+import { asStored, creationOf, pastContext } from './stored.ts'
+import { objectErrors } from './validation.ts'
+
+const ADMISSION_GROUP = 'admissionregistration.k8s.io'
+
+/** Builds the admission chain of a cluster from its objects. */
+export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
+  const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [] } = options
+  const definitions = objects
+    .map(({ object }) => object)
+    .filter(({ kind }) => kind === 'CustomResourceDefinition')
+  const settings = { minor, isComplete, catalog: await loadCatalog({ minor, definitions }) }
+  const { entries: given, faults: undecodable, dropped } = readEntries(objects, settings.catalog)
+  const past = pastContext(clusterStateOf(given, settings), 0)
+  const entries = given.map((entry) => ({
+    ...entry,
+    object: asStored(entry.object, entry.resource, past),
+  }))
+  const faults = [...entries.flatMap((entry) => configurationFaults(entry, past)), ...undecodable]
+  if (faults.length > 0) return { ok: false, faults }
+  const cluster = clusterStateOf(entries, settings)
+  const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
+  const admit: AdmissionChain['admit'] = (request, ports) => {
+    const run = new RequestRun(cluster, ports, request.timeoutMs)
+    for (const text of dropped) run.assume(text)
+    return admitRequest(request, stages, run)
+  }
+  return { ok: true, chain: { cluster, admit } }
+}
+
+/** Only what configures the chain has to be valid. Of other objects, a sketch is often enough. */
+function configurationFaults(
+  { object, resource, locate }: ClusterEntry,
+  context: ChainContext,
+): InputFault[] {
+  if (![ADMISSION_GROUP, 'apiextensions.k8s.io'].includes(resource.gvr.group)) return []
+  return objectErrors(creationOf(object, resource), context).map((error) => ({
+    message: invalid(resource.kind.gvk, nameOf(object), [error]).message,
+    place: locate?.(error.path, error.offset),
+  }))
+}
+
+function dynamicStages(
+  entries: readonly ClusterEntry[],
+  cluster: ClusterState,
+): Omit<ChainStages, 'plugins'> {
+  const all = (kind: string) =>
+    entries.filter(
+      (each) => each.resource.gvr.group === ADMISSION_GROUP && each.object.kind === kind,
+    )
+  const bound = (kind: string) => [all(kind), all(`${kind}Binding`), cluster] as const
+  return {
+    mutatingPolicies: mutatingPolicies(...bound('MutatingAdmissionPolicy')),
+    mutatingWebhooks: hooksOf(all('MutatingWebhookConfiguration'), 'mutate', cluster.minor),
+    validatingPolicies: validatingPolicies(...bound('ValidatingAdmissionPolicy')),
+    validatingWebhooks: hooksOf(all('ValidatingWebhookConfiguration'), 'validate', cluster.minor),
+  }
+}

@@ -1,0 +1,150 @@
+import type { JsonObject } from '../../json.ts'
+import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '../../limits/api-server.ts'
+import type { Answerer } from '../answerer.ts'
+import type { ClusterState } from '../context.ts'
+import { qualifiedNameErrors } from '../kinds/validation/names.ts'
+import { NAMESPACES } from '../match.ts'
+import { type ServerStatus, StatusError } from '../status.ts'
+import type { StepReport, TraceStage, TraceStep } from '../trace.ts'
+import type { ChainPorts, ChainResult } from '../types.ts'
+import type { HookContext } from '../webhooks/hook.ts'
+import { bareNamespace, SYSTEM_NAMESPACES } from './cluster.ts'
+import { warningHeaders } from './warnings.ts'
+
+/** The state of one request: its simulated clock, and everything that the stages report. */
+export class RequestRun implements HookContext {
+  readonly cluster: ClusterState
+  attempt = 0
+  round: 0 | 1 = 0
+  /** The objects as far as the request has come. */
+  object: JsonObject | null = null
+  oldObject: JsonObject | null = null
+  /** What other clients did to the stored object since it was read. */
+  readonly concurrentChanges: JsonObject[] = []
+  readonly #ports: ChainPorts
+  readonly #steps: TraceStep[] = []
+  readonly #warnings = new Set<string>()
+  readonly #annotations = new Map<string, string>()
+  readonly #assumptions = new Set<string>()
+  #current: Pick<TraceStep, 'stage' | 'name'> = { stage: 'request', name: 'request' }
+  #elapsedMs = 0
+  #limitMs: number
+  #limitName = 'the allotted timeout'
+
+  constructor(cluster: ClusterState, ports: ChainPorts, timeoutMs: number | undefined) {
+    this.cluster = cluster
+    this.#ports = ports
+    this.#limitMs = Math.min(timeoutMs || REQUEST_TIMEOUT_MS, REQUEST_TIMEOUT_MS)
+  }
+
+  readonly answer: Answerer = async (call) => {
+    const reply = await this.#ports.answer(call)
+    if (reply.concurrentChange) this.concurrentChanges.push(reply.concurrentChange)
+    return reply
+  }
+
+  /** Applies the shorter limit of requests that write one object. */
+  limitToOneWrite(): void {
+    if (this.#limitMs <= WRITE_TIMEOUT_MS) return
+    this.#limitMs = WRITE_TIMEOUT_MS
+    this.#limitName = 'requested timeout - context deadline exceeded'
+  }
+
+  remainingMs(): number {
+    return this.#limitMs - this.#elapsedMs
+  }
+
+  spend(ms: number): void {
+    const isUp = ms >= this.remainingMs()
+    this.#elapsedMs = isUp ? this.#limitMs : this.#elapsedMs + ms
+    if (!isUp) return
+    const message = `Timeout: request did not complete within ${this.#limitName}`
+    throw new StatusError({ code: 504, reason: 'Timeout', message })
+  }
+
+  now(): number {
+    return this.#ports.startedAt + this.#elapsedMs
+  }
+
+  random(): number {
+    return this.#ports.random()
+  }
+
+  namespace(name: string): JsonObject | undefined {
+    const given = this.cluster.get(NAMESPACES, '', name)
+    if (given !== undefined) return given
+    if (this.cluster.isComplete)
+      return SYSTEM_NAMESPACES.has(name) ? bareNamespace(name) : undefined
+    this.assume(`namespace ${name} exists and has no labels; give its Namespace to be sure`)
+    return bareNamespace(name)
+  }
+
+  /** Names the step that a refusal belongs to if whoever throws it reports none. */
+  begin(stage: TraceStage, name: string): void {
+    this.#current = { stage, name }
+  }
+
+  /** Reports the step that `begin` named. */
+  end(step: Omit<StepReport, 'stage' | 'name'>): void {
+    this.report({ ...this.#current, ...step })
+  }
+
+  report(step: StepReport): void {
+    const { attempt, round } = this
+    this.#steps.push({ ...step, attempt, round, startMs: this.#elapsedMs, ms: step.ms ?? 0 })
+  }
+
+  warn(text: string): void {
+    this.#warnings.add(text)
+  }
+
+  /** The warnings that are new after `work`. */
+  async warningsOf(work: () => void | Promise<void>): Promise<string[]> {
+    const known = this.#warnings.size
+    await work()
+    return this.#warnings.size === known ? [] : [...this.#warnings].slice(known)
+  }
+
+  annotate(key: string, value: string): void {
+    const isValid = key.includes('/') && qualifiedNameErrors(key).length === 0
+    if (isValid && !this.#annotations.has(key)) this.#annotations.set(key, value)
+  }
+
+  assume(text: string): void {
+    this.#assumptions.add(text)
+  }
+
+  succeeded(code: number): ChainResult {
+    const isOpen = this.#steps.some((step) => step.outcome === 'unknown')
+    return this.#result(isOpen ? 'undecided' : 'admitted', { code, reason: '', message: '' })
+  }
+
+  refused(status: ServerStatus): ChainResult {
+    if (!this.#steps.some(isRefusal)) this.end({ outcome: 'denied', reason: status.message })
+    // Of calls made side by side the first to end is heard, unless the last used up the time.
+    const refusals = this.#steps.filter(isRefusal).sort((a, b) => a.ms - b.ms)
+    const cause = refusals.at(this.remainingMs() > 0 ? 0 : -1)
+    return {
+      ...this.#result('refused', status),
+      ...(cause && { refusedAt: this.#steps.indexOf(cause) }),
+    }
+  }
+
+  #result(verdict: ChainResult['verdict'], status: ServerStatus): ChainResult {
+    return {
+      verdict,
+      status,
+      object: this.object,
+      oldObject: this.oldObject,
+      warnings: warningHeaders(this.#warnings),
+      auditAnnotations: Object.fromEntries(this.#annotations),
+      assumptions: [...this.#assumptions],
+      steps: this.#steps,
+      ms: this.#elapsedMs,
+    }
+  }
+}
+
+function isRefusal({ outcome }: TraceStep): boolean {
+  return outcome === 'denied' || outcome === 'failed'
+}

@@ -1,0 +1,90 @@
+import type { JsonObject } from '../../json.ts'
+import { MAX_STORED_BYTES, MAX_WRITE_ATTEMPTS } from '../../limits/api-server.ts'
+import { DecodeError, type ServedKind } from '../catalog.ts'
+import { changesBetween } from '../changes.ts'
+import { asEncoded } from '../encode.ts'
+import { objectAt, stringAt, typeMetaOf, withMetadata } from '../fields.ts'
+import { mergePatch } from '../merge/merge-patch.ts'
+import { badRequest, tooLargeToStore } from '../status.ts'
+import { inNamespace, isLargerThan } from './body.ts'
+import type { RoutedRequest } from './route.ts'
+import { asStored, pastContext } from './stored.ts'
+
+/** The object that the request is about, in the version of the request. */
+export function readStored(routed: RoutedRequest): JsonObject | undefined {
+  const { request, parent, namespace, name, run } = routed
+  run.begin('request', 'stored object')
+  if (request.stored === undefined) {
+    const found = run.cluster.get(parent.gvr, namespace, name)
+    return found && inRequestedVersion(found, routed)
+  }
+  const kind = storedKind(request.stored, routed)
+  const decoded = inNamespace(kind.withDefaults(kind.decode(request.stored).object), namespace)
+  return asStored(inRequestedVersion(decoded, routed), parent, pastContext(run.cluster, run.now()))
+}
+
+export function inRequestedVersion(stored: JsonObject, routed: RoutedRequest): JsonObject {
+  const { parent, run } = routed
+  return asEncoded(run.cluster.catalog.convert(stored, storedKind(stored, routed), parent.kind))
+}
+
+function storedKind(stored: JsonObject, { parent, run }: RoutedRequest): ServedKind {
+  const { catalog } = run.cluster
+  const own = catalog.resourceOf(stringAt(stored, 'apiVersion'), stringAt(stored, 'kind'))
+  if (own === parent || (own && catalog.equivalents(parent).includes(own))) return own.kind
+  throw badRequest(`the stored object is not a ${parent.kind.gvk.kind}`)
+}
+
+/** Managed fields are not simulated. Only server-side apply reads those that were given. */
+export function withoutManagedFields(object: JsonObject): JsonObject {
+  return withMetadata(object, { managedFields: undefined })
+}
+
+/** Runs `attempt`, and again on the new object whenever another client changed it in the meantime. */
+export async function untilUnchanged<T>(
+  first: JsonObject,
+  { request, parent, run }: RoutedRequest,
+  attempt: (stored: JsonObject) => Promise<T>,
+): Promise<T> {
+  let stored = first
+  for (let count = 1; ; count++) {
+    const result = await attempt(stored)
+    const patches = run.concurrentChanges.splice(0)
+    if (patches.length === 0 || request.dryRun) return result
+    run.begin('storage', 'storage')
+    const patched = patches.reduce((object, patch) => mergePatch(object, patch), stored)
+    const changed = parent.kind.decode(patched).object
+    if (changesBetween(stored, changed).length === 0) return result
+    const reason = 'another client changed the stored object, so admission starts over'
+    run.end({ outcome: 'skipped', reason })
+    if (count === MAX_WRITE_ATTEMPTS) run.spend(run.remainingMs())
+    const resourceVersion = String(Number(stringAt(stored, 'metadata', 'resourceVersion')) + 1)
+    stored = withMetadata(changed, { resourceVersion })
+    run.attempt++
+  }
+}
+
+/** Leaves in `run.object` what a client would read back. */
+export function store(object: JsonObject, { request, resource: { kind }, run }: RoutedRequest) {
+  run.begin('storage', 'storage')
+  const pruned = kind.custom ? kind.decode(withValidMetadata(object, kind)).object : object
+  run.object = kind.withDefaults(asEncoded(pruned))
+  if (!request.dryRun && isLargerThan(run.object, MAX_STORED_BYTES)) throw tooLargeToStore()
+  const changes = changesBetween(object, run.object)
+  const reason = 'the object is pruned and defaulted once more when it is stored'
+  if (changes.length > 0) run.end({ outcome: 'changed', reason, changes })
+}
+
+/** A metadata field that a patch gave a wrong type is dropped whole: one number costs all labels. */
+function withValidMetadata(object: JsonObject, kind: ServedKind): JsonObject {
+  const valid = Object.entries(objectAt(object, 'metadata')).filter(([key, value]) => {
+    try {
+      kind.decode({ ...typeMetaOf(kind.gvk), metadata: { [key]: value } })
+      return true
+    } catch (thrown) {
+      if (thrown instanceof DecodeError) return false
+      throw thrown
+    }
+  })
+  return { ...object, metadata: Object.fromEntries(valid) }
+}

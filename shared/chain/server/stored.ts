@@ -1,0 +1,84 @@
+import type { JsonObject } from '../../json.ts'
+import type { ServedResource } from '../catalog.ts'
+import type { ChainContext, ClusterState, RequestAttributes } from '../context.ts'
+import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
+import { generatedUid, timestampOf } from '../generated.ts'
+import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
+import { prepareObject } from '../kinds/strategy/prepare.ts'
+import { NAMESPACES } from '../match.ts'
+import { StatusError } from '../status.ts'
+import { bareNamespace } from './cluster.ts'
+
+/** No object has one of the first revisions: the API server writes its own objects when it starts. */
+const SOME_REVISION = '1000'
+
+/** A context for what happened before the request, and so belongs in no trace. */
+export function pastContext(cluster: ClusterState, now: number): ChainContext {
+  // Park and Miller's generator: the same files give the same uids.
+  const modulus = 2 ** 31 - 1
+  let state = 1
+  const ignore = () => undefined
+  return {
+    cluster,
+    now: () => now,
+    random: () => {
+      state = (state * 48_271) % modulus
+      return state / modulus
+    },
+    namespace: (name) => cluster.get(NAMESPACES, '', name) ?? bareNamespace(name),
+    report: ignore,
+    warn: ignore,
+    annotate: ignore,
+    assume: ignore,
+  }
+}
+
+/** The request that once created an object of the cluster. */
+export function creationOf(object: JsonObject, resource: ServedResource): RequestAttributes {
+  return {
+    operation: 'CREATE',
+    resource,
+    namespace: stringAt(object, 'metadata', 'namespace'),
+    name: nameOf(object),
+    user: {},
+    dryRun: false,
+    object,
+    oldObject: null,
+    options: null,
+  }
+}
+
+/**
+ * A decoded object as the cluster holds it. One without a uid is a manifest, and gets what the API
+ * server would have added without any webhook. The metadata and status that it has are kept.
+ */
+export function asStored(
+  given: JsonObject,
+  resource: ServedResource,
+  context: ChainContext,
+): JsonObject {
+  const metadata = objectAt(given, 'metadata')
+  if (metadata.uid !== undefined) return given
+  let object = withMetadata(given, {
+    uid: generatedUid(context),
+    resourceVersion: metadata.resourceVersion ?? SOME_REVISION,
+    creationTimestamp: metadata.creationTimestamp ?? timestampOf(context.now()),
+  })
+  for (const stage of [...IN_TREE_PLUGINS, { mutate: prepareObject }]) {
+    try {
+      object = stage.mutate?.(creationOf(object, resource), context) ?? object
+    } catch (thrown) {
+      // The object exists, so whatever refuses it now came later.
+      if (!(thrown instanceof StatusError)) throw thrown
+    }
+  }
+  const isTerminating = given.kind === 'Namespace' && metadata.deletionTimestamp !== undefined
+  const status = {
+    ...objectAt(object, 'status'),
+    ...objectAt(given, 'status'),
+    ...(isTerminating && { phase: 'Terminating' }),
+  }
+  if (Object.keys(status).length > 0) object = withFields(object, { status })
+  if (metadata.generation) object = withMetadata(object, { generation: metadata.generation })
+  return resource.kind.decode(object).object
+}

@@ -1,0 +1,43 @@
+import type { JsonObject } from '../../json.ts'
+import { changesBetween } from '../changes.ts'
+import { validateConfiguration } from '../configuration/validate.ts'
+import type { ChainContext, RequestAttributes } from '../context.ts'
+import { nameOf, stringAt } from '../fields.ts'
+import { prepareObject } from '../kinds/strategy/prepare.ts'
+import { validateObject } from '../kinds/validation/validate.ts'
+import { aggregate, type FieldError, fieldErrorText, invalid } from '../status.ts'
+import type { RoutedRequest } from './route.ts'
+import { runValidation } from './stages.ts'
+
+/** Why the API server would not store the object of a request. */
+export function objectErrors(request: RequestAttributes, context: ChainContext): FieldError[] {
+  return [
+    ...validateObject(request, context),
+    ...validateConfiguration(request.object ?? {}, context.cluster.minor),
+  ]
+}
+
+/** Everything between mutation and storage. Returns the object that is to be stored. */
+export async function prepareAndValidate(
+  mutated: RequestAttributes,
+  { request, stages, run }: RoutedRequest,
+): Promise<JsonObject> {
+  const object = prepareObject(mutated, run)
+  const changes = changesBetween(run.object, object)
+  const reason = 'the API server sets the fields that it owns'
+  if (changes.length > 0) run.end({ outcome: 'changed', reason, changes })
+  run.object = object
+
+  run.begin('object-validation', 'validation')
+  const prepared = { ...mutated, object }
+  const errors = objectErrors(prepared, run)
+  const [first] = errors
+  if (first !== undefined) {
+    const place = request.locate?.(first.path, first.offset)
+    run.end({ outcome: 'denied', reason: aggregate(errors.map(fieldErrorText)), place })
+    const gvk = { ...mutated.resource.kind.gvk, kind: stringAt(object, 'kind') }
+    throw invalid(gvk, nameOf(object), errors)
+  }
+  await runValidation(stages, prepared, run)
+  return object
+}
