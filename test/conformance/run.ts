@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { runCelKubernetes, runCelSpec, type SuiteResult } from './cel.ts'
+import { runChain } from './chain.ts'
 import { runKyvernoChainsaw } from './kyverno.ts'
 import { runKyvernoCli } from './kyverno-cli.ts'
 import { runNotation } from './notation.ts'
@@ -18,6 +19,7 @@ const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>
   'kyverno/chainsaw': runKyvernoChainsaw,
   'kyverno/cli': runKyvernoCli,
   'kyverno/webhooks': runWebhooks,
+  chain: runChain,
 }
 /** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20
