@@ -105,7 +105,7 @@ export function fieldErrorText(error: FieldError): string {
   return `${error.path}: ${causeText(error)}`
 }
 
-function causeText({ type, value, detail }: FieldError): string {
+export function causeText({ type, value, detail }: FieldError): string {
   return [type, value, detail].filter(Boolean).join(': ')
 }
 

@@ -32,23 +32,16 @@ export async function generateWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
-  const regex = await loadRegex()
   const { sources, faults } = policySources(policies)
   const notes: WebhookNote[] = []
-  const environment = webhookEnvironment(options.minor, regex)
+  const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, faults })
   const needing = options.onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources)
   const inMutate = prepared.filter(({ source }) => needing.includes(source))
   const mutating = await configurationFor('mutate', inMutate, options)
   const validating = await configurationFor('validate', prepared, options)
-  const rules = { regex, ...(options.minor !== undefined && { minor: options.minor }) }
   for (const configuration of [mutating, validating]) {
-    faults.push(
-      ...validateWebhookConfiguration(configuration, {
-        ...rules,
-        isStatic: options.isStatic ?? false,
-      }),
-    )
+    faults.push(...validateWebhookConfiguration(configuration, options))
     faults.push(...longUrls(configuration))
     notes.push(...manyClients(configuration))
   }

@@ -12,7 +12,6 @@ import { createApp } from '#functions/door/app.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted } from '#shared/admission/response.ts'
-import { loadRegex } from '#shared/cel/regex/load.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
@@ -122,7 +121,6 @@ describe('countersign webhooks', () => {
   })
 
   test('what is printed passes the rules of the API server and is the same on a second run', async () => {
-    const regex = await loadRegex()
     for (const more of [
       [],
       ['--base-name', 'kyverno.svc'],
@@ -131,7 +129,7 @@ describe('countersign webhooks', () => {
       const first = await webhooks(['--cluster', 'prod-eu', ...more], withToken)
       expect(await webhooks(['--cluster', 'prod-eu', ...more], withToken)).toEqual(first)
       for (const document of documents(first.out)) {
-        expect(validateWebhookConfiguration(document, { regex })).toEqual([])
+        expect(validateWebhookConfiguration(document)).toEqual([])
       }
     }
   })
@@ -391,13 +389,12 @@ describe('countersign webhooks', () => {
         'validating-webhooks/countersign.yaml',
       ])
       const read = async (name: string) => documents(await readFile(path.join(out, name), 'utf8'))
-      const regex = await loadRegex()
       for (const kind of ['mutating', 'validating']) {
         const [configuration] = await read(`${kind}-webhooks/countersign.yaml`)
         expect(configuration.metadata.name).toMatch(/\.static\.k8s\.io$/)
-        expect(
-          validateWebhookConfiguration(configuration, { regex, isStatic: true, minor: 37 }),
-        ).toEqual([])
+        expect(validateWebhookConfiguration(configuration, { isStatic: true, minor: 37 })).toEqual(
+          [],
+        )
       }
       for (const { kind, metadata, spec } of await read('validating-policies/countersign.yaml')) {
         expect(metadata.name).toMatch(/\.static\.k8s\.io$/)

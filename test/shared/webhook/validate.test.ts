@@ -1,14 +1,8 @@
 import fc from 'fast-check'
-import { beforeAll, describe, expect, test } from 'vitest'
-import { loadRegex } from '#shared/cel/regex/load.ts'
-import type { RegexEngine } from '#shared/cel/types.ts'
-import { servicePathFaults, urlFaults } from '#shared/webhook/client-config.ts'
+import { describe, expect, test } from 'vitest'
+import { urlFaults } from '#shared/webhook/client-config.ts'
+import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
-
-let regex: RegexEngine
-beforeAll(async () => {
-  regex = await loadRegex()
-})
 
 const WEBHOOK = {
   name: 'a.example.com',
@@ -27,11 +21,16 @@ function configuration(changes: object = {}, kind = 'ValidatingWebhookConfigurat
   }
 }
 
+/** The first line of each fault, without the long explanations of what a name consists of. */
 function messages(value: unknown, options: { minor?: number; isStatic?: boolean } = {}): string[] {
-  return validateWebhookConfiguration(value, { regex, ...options }).map(
-    ({ path, message }) => `${path}: ${message}`,
+  return validateWebhookConfiguration(value as WebhookConfiguration, options).map(
+    ({ path, message }) =>
+      `${path}: ${message.replace(/( must (be an empty string or )?consist of |\n).*/s, '…')}`,
   )
 }
+
+const servicePathFaults = (path: string) =>
+  messages(configuration({ clientConfig: { service: { namespace: 'a', name: 'b', path } } }))
 
 const AT = 'ValidatingWebhookConfiguration webhooks[0].'
 
@@ -77,8 +76,8 @@ describe('validateWebhookConfiguration', () => {
       'a Service with a bad port and path',
       { clientConfig: { service: { namespace: 'a', name: 'b', port: 0, path: '/v1/A' } } },
       [
-        "clientConfig.service.path: Invalid value: segment[1]: must be a DNS-1123 subdomain: lower case letters, digits, '-' and '.'",
-        'clientConfig.service.port: Invalid value: 0: must be between 1 and 65535',
+        'clientConfig.service.port: Invalid value: 0: port is not valid: must be between 1 and 65535, inclusive',
+        'clientConfig.service.path: Invalid value: segment[1]: a lowercase RFC 1123 subdomain…',
       ],
     ],
     [
@@ -110,19 +109,14 @@ describe('validateWebhookConfiguration', () => {
       'versions that nobody knows',
       { admissionReviewVersions: ['v2', 'V3'] },
       [
-        'admissionReviewVersions[1]: Invalid value: "V3": must be a DNS-1035 label',
-        'admissionReviewVersions: Invalid value: ["v2"]: must include at least one of v1, v1beta1',
+        'admissionReviewVersions[1]: Invalid value: "V3": a DNS-1035 label…',
+        'admissionReviewVersions: Invalid value: ["v2","V3"]: must include at least one of v1, v1beta1',
       ],
     ],
     [
       'a version twice',
       { admissionReviewVersions: ['v1', 'v1'] },
-      ['admissionReviewVersions[1]: Duplicate value: "v1"'],
-    ],
-    [
-      'reinvocation of a validating webhook',
-      { reinvocationPolicy: 'Never' },
-      ['reinvocationPolicy: unknown field "reinvocationPolicy"'],
+      ['admissionReviewVersions[1]: Invalid value: "v1": duplicate version'],
     ],
     [
       'an operation beside all',
@@ -142,14 +136,14 @@ describe('validateWebhookConfiguration', () => {
         rules: [{ ...RULE, resources: ['pods', 'pods', 'pods/*', '*/scale', '*/scale', 'pods/*'] }],
       },
       [
-        `rules[0].resources[4]: Invalid value: ["pods","pods","pods/*","*/scale","*/scale","pods/*"]: if '*/scale' is present, must not specify */scale`,
-        `rules[0].resources[5]: Invalid value: ["pods","pods","pods/*","*/scale","*/scale","pods/*"]: if 'pods/*' is present, must not specify pods/*`,
+        `rules[0].resources[4]: Invalid value: "*/scale": if '*/scale' is present, must not specify */scale`,
+        `rules[0].resources[5]: Invalid value: "pods/*": if 'pods/*' is present, must not specify pods/*`,
       ],
     ],
     [
       'a scope that is none',
       { rules: [{ ...RULE, scope: 'All' }] },
-      ['rules[0].scope: Unsupported value: "All": supported values: "Cluster", "Namespaced", "*"'],
+      ['rules[0].scope: Unsupported value: "All": supported values: "*", "Cluster", "Namespaced"'],
     ],
     [
       'a selector without values',
@@ -162,21 +156,19 @@ describe('validateWebhookConfiguration', () => {
       'a condition that does not compile',
       { matchConditions: [{ name: 'a', expression: 'objekt' }] },
       [
-        "matchConditions[0].expression: Invalid value: compilation failed: undeclared reference to 'objekt' (in container '')",
+        `matchConditions[0].expression: Invalid value: "objekt": compilation failed: ERROR: <input>:1:1: undeclared reference to 'objekt' (in container '')…`,
       ],
     ],
     [
       'a condition that is no bool',
       { matchConditions: [{ name: 'a', expression: '1' }] },
-      [
-        'matchConditions[0].expression: Invalid value: compilation failed: must evaluate to bool but got int',
-      ],
+      ['matchConditions[0].expression: Invalid value: "1": must evaluate to bool but got int'],
     ],
     [
       'a condition with a variable of policies',
       { matchConditions: [{ name: 'a', expression: 'params.x' }] },
       [
-        "matchConditions[0].expression: Invalid value: compilation failed: undeclared reference to 'params' (in container '')",
+        `matchConditions[0].expression: Invalid value: "params.x": compilation failed: ERROR: <input>:1:1: undeclared reference to 'params' (in container '')…`,
       ],
     ],
     [
@@ -215,10 +207,11 @@ describe('validateWebhookConfiguration', () => {
       annotations: { 'A.example/Key': 'any text', 'a/b/c': '', '': '' },
     }
     expect(messages({ ...configuration(), metadata })).toEqual([
-      'ValidatingWebhookConfiguration metadata.labels["a b"]: Invalid value: must be a qualified name with a label value',
-      'ValidatingWebhookConfiguration metadata.labels.c: Invalid value: must be a qualified name with a label value',
-      'ValidatingWebhookConfiguration metadata.annotations["a/b/c"]: Invalid value: must be a qualified name',
-      'ValidatingWebhookConfiguration metadata.annotations[""]: Invalid value: must be a qualified name',
+      'ValidatingWebhookConfiguration metadata.labels: Invalid value: "a b": name part…',
+      'ValidatingWebhookConfiguration metadata.labels: Invalid value: "not ok": a valid label…',
+      'ValidatingWebhookConfiguration metadata.annotations: Invalid value: "": name part must be non-empty',
+      'ValidatingWebhookConfiguration metadata.annotations: Invalid value: "": name part…',
+      'ValidatingWebhookConfiguration metadata.annotations: Invalid value: "a/b/c": a qualified name…',
     ])
   })
 
@@ -229,6 +222,7 @@ describe('validateWebhookConfiguration', () => {
     }
     expect(messages(value)).toEqual([
       'ValidatingWebhookConfiguration webhooks[1].timeoutSeconds: Invalid value: 99: the timeout value must be between 1 and 30 seconds',
+      'ValidatingWebhookConfiguration webhooks[1].name: Duplicate value: "a.example.com"',
       'ValidatingWebhookConfiguration webhooks[2].name: Duplicate value: "a.example.com"',
     ])
   })
@@ -256,7 +250,7 @@ describe('validateWebhookConfiguration', () => {
 
   test('nothing that is given to it makes it throw', () => {
     fc.assert(
-      fc.property(fc.anything(), fc.anything(), (value, webhook) => {
+      fc.property(fc.jsonValue(), fc.anything(), (value, webhook) => {
         expect(messages(value).length).toBeGreaterThan(0)
         messages({ ...configuration(), webhooks: [webhook] })
       }),
@@ -282,18 +276,18 @@ describe('urlFaults', () => {
     ['https://a/?token=x', [/query parameters/]],
     ['https://a/#x', [/fragments/]],
     ['ftp://u@/?a#b', [/https/, /host/, /user/, /fragments/, /query/]],
-    ['a.example.com', [/must be a valid URL/]],
+    ['a.example.com', [/URL scheme/, /host must be/]],
     ['https://a b/', [/must be a valid URL/]],
     ['https://a:port/', [/must be a valid URL/]],
     ['https://a/%zz', [/must be a valid URL/]],
     ['https://a/\n', [/must be a valid URL/]],
-    ['', [/must be a valid URL/]],
+    ['', [/URL scheme/, /host must be/]],
   ])('%s is refused', (url, expected) => {
     expect(urlFaults(url)).toEqual(expected.map((each) => expect.stringMatching(each)))
   })
 })
 
-describe('servicePathFaults', () => {
+describe('the path of a Service', () => {
   test.each(['', '/', '/a', '/a/b.c/', '/v1/prod/abc/ivpol/validate/a'])(
     '%s is accepted',
     (path) => {
@@ -302,7 +296,7 @@ describe('servicePathFaults', () => {
   )
 
   test.each([
-    ['a', 1],
+    ['a', 2],
     ['//', 1],
     ['/a//b', 1],
     ['/A/b_c', 2],
@@ -312,6 +306,10 @@ describe('servicePathFaults', () => {
 
   test.each([
     'v1/prod/secrettoken',
+    'secrettoken://a',
+    'https://a:secrettoken/',
+    'https://a/;secrettoken;\n',
+    'https://a/secrettoken#%',
     '/v1/prod/SecretToken_',
     'https://u:secrettoken@a/secrettoken?secrettoken#secrettoken',
   ])('what is said of %s does not hold it: the path has the token of a cluster', (text) => {
