@@ -39,6 +39,15 @@ export function roundTrips(types: TypeLookup): RewriteTable {
       kind: 'PersistentVolumeClaim',
     }),
     'core/v1.Secret': withStringData,
+    'apiextensions/v1.CustomResourceConversion': (conversion) => {
+      const { clientConfig, conversionReviewVersions } = objectAt(conversion, 'webhook')
+      return clientConfig || conversionReviewVersions
+        ? conversion
+        : { ...conversion, webhook: null }
+    },
+    'apps/v1.RollingUpdateDaemonSet': (update) => ({ maxUnavailable: 0, maxSurge: 0, ...update }),
+    'apps/v1.RollingUpdateDeployment': (update) => ({ maxUnavailable: 0, maxSurge: 0, ...update }),
+    'apps/v1.RollingUpdateStatefulSetStrategy': (update) => ({ partition: 0, ...update }),
     'apps/v1.DaemonSet': (set) => ({
       ...set,
       metadata: fillIn(objectAt(set, 'metadata'), 'annotations', {

@@ -61,7 +61,6 @@ export const CORE_DEFAULTS: DefaultsTable = {
   ],
   'core/v1.SessionAffinityConfig': { clientIP: {} },
   'core/v1.ClientIPConfig': { timeoutSeconds: 10_800 },
-  'core/v1.LoadBalancerIngress': ({ ip }) => (ip ? { ipMode: 'VIP' } : {}),
   'core/v1.EndpointPort': { protocol: 'TCP' },
 
   'core/v1.NamespaceStatus': { phase: 'Active' },

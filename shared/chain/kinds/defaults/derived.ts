@@ -37,11 +37,16 @@ export const DERIVED_DEFAULTS: RewriteTable = {
     Object.fromEntries(
       Object.entries(list).map(([name, text]) => [name, roundedToMilli(`${text}`)]),
     ),
+  'core/v1.Service': withIngressModes,
   'core/v1.ServicePort': (port) => withFields(port, { targetPort: port.targetPort || port.port }),
   'core/v1.ServiceSpec': (spec) =>
     spec.sessionAffinity === 'None' ? { ...spec, sessionAffinityConfig: null } : spec,
 
   'apiextensions/v1.CustomResourceDefinition': withStoredVersion,
+  'apiextensions/v1.CustomResourceDefinitionSpec': (spec) => {
+    const kind = stringAt(spec, 'names', 'kind')
+    return fillIn(spec, 'names', { singular: kind.toLowerCase(), listKind: kind && `${kind}List` })
+  },
   'apps/v1.DaemonSetUpdateStrategy': whenRolling({ maxUnavailable: 1, maxSurge: 0 }),
   'apps/v1.DeploymentStrategy': whenRolling({ maxUnavailable: '25%', maxSurge: '25%' }),
   'apps/v1.StatefulSetUpdateStrategy': whenRolling({ partition: 0 }),
@@ -82,6 +87,15 @@ function withNameLabel(namespace: JsonObject): JsonObject {
     'kubernetes.io/metadata.name': name,
   }
   return name === '' ? namespace : withMetadata(namespace, { labels })
+}
+
+function withIngressModes(service: JsonObject): JsonObject {
+  if (stringAt(service, 'spec', 'type') !== 'LoadBalancer') return service
+  const status = objectAt(service, 'status')
+  const ingress = objectsAt(status, 'loadBalancer', 'ingress').map((point) =>
+    point.ip ? { ipMode: 'VIP', ...point } : point,
+  )
+  return { ...service, status: { ...status, loadBalancer: { ingress } } }
 }
 
 function withContainerLimits(item: JsonObject): JsonObject {

@@ -1,4 +1,3 @@
-import { stringAt } from '../../fields.ts'
 import { cpuMetric } from '../convert/metrics.ts'
 import { type DefaultsTable, when } from './rule.ts'
 
@@ -29,10 +28,6 @@ export const GROUP_DEFAULTS: DefaultsTable = {
   'admissionregistration/v1alpha1.ParamRef': { parameterNotFoundAction: 'Deny' },
 
   'apiextensions/v1.CustomResourceDefinitionSpec': { conversion: { strategy: 'None' } },
-  'apiextensions/v1.CustomResourceDefinitionNames': (names) => {
-    const kind = stringAt(names, 'kind')
-    return { singular: kind.toLowerCase(), listKind: kind && `${kind}List` }
-  },
   'apiextensions/v1.ServiceReference': { port: 443 },
   'apiregistration/v1.ServiceReference': { port: 443 },
 

@@ -1,6 +1,8 @@
 import type { JsonObject } from '../../../json.ts'
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import { objectAt, objectsAt } from '../../fields.ts'
+import { amountsAt } from '../plugins/amounts.ts'
+import { podAmounts } from '../plugins/pod-resources.ts'
 import { fillIn } from './rule.ts'
 
 // The API server's grammar of references differs from that of shared/image: it takes one-letter
@@ -23,8 +25,30 @@ export function withPodDefaults(pod: JsonObject): JsonObject {
     const containers = objectsAt(spec, list).map(withRequests)
     spec[list] = spec.hostNetwork ? containers.map(withHostPorts) : containers
   }
+  if (spec.resources) spec.resources = podResources({ spec })
   return { ...pod, spec }
 }
+
+/** A Pod with limits of its own requests what its containers do, or else those limits. */
+function podResources(pod: JsonObject): JsonObject {
+  const written = objectAt(pod, 'spec', 'resources')
+  if (!written.limits && !written.requests) return written
+  const requested = objectAt(written, 'requests')
+  const hugePages = [...podAmounts(pod, 'limits')].filter(
+    ([name]) => isHugePages(name) && requested[name] === undefined,
+  )
+  const resources = fillIn(written, 'limits', Object.fromEntries(hugePages))
+  const limits = [...amountsAt(resources, 'limits')]
+  if (limits.length === 0) return written
+  const requests = [
+    ...limits.filter(([name]) => isCompute(name) || isHugePages(name)),
+    ...[...podAmounts(pod, 'requests')].filter(([name]) => isCompute(name)),
+  ]
+  return fillIn(resources, 'requests', Object.fromEntries(requests))
+}
+
+const isCompute = (name: string) => name === 'cpu' || name === 'memory'
+const isHugePages = (name: string) => name.startsWith('hugepages-')
 
 function withRequests(container: JsonObject): JsonObject {
   const resources = objectAt(container, 'resources')
