@@ -1,12 +1,13 @@
 import { goJsonInOrder, isJsonEqual, type JsonObject } from '../../json.ts'
 import { changesBetween } from '../changes.ts'
 import type { RequestAttributes } from '../context.ts'
+import { convertedBack } from '../patched.ts'
 import { Reinvocation } from '../reinvocation.ts'
 import { internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
 import { callHook, recordResponse } from './call.ts'
 import type { Hook, HookContext } from './hook.ts'
-import { convertedBack, patchedBy } from './patch.ts'
+import { patchedBy } from './patch.ts'
 import { type HookInvocation, selectHook } from './select.ts'
 
 /** What came of a patch. */
