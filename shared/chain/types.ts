@@ -87,7 +87,8 @@ export interface ChainOptions {
 /** The admission chain of one cluster. It stores nothing: every request meets the same cluster. */
 export interface AdmissionChain {
   cluster: ClusterState
-  admit(request: ChainRequest, ports: ChainPorts): Promise<ChainResult>
+  /** `state` stands in for `cluster`. It may hold other objects, but not other CRDs, webhooks or policies. */
+  admit(request: ChainRequest, ports: ChainPorts, state?: ClusterState): Promise<ChainResult>
 }
 
 /** A chain, or why an API server would not have stored the objects. */
@@ -99,6 +100,8 @@ export type LoadedChain =
 export interface Simulation {
   /** `CREATE Pod shop/web`. */
   title: string
+  /** For a controller's request, the title of the request that made its workload. */
+  owner?: string
   request: ChainRequest
   result: ChainResult
 }

@@ -35,8 +35,8 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
   if (faults.length > 0) return { ok: false, faults }
   const cluster = clusterStateOf(entries, settings)
   const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
-  const admit: AdmissionChain['admit'] = (request, ports) => {
-    const run = new RequestRun(cluster, ports, request.timeoutMs)
+  const admit: AdmissionChain['admit'] = (request, ports, state = cluster) => {
+    const run = new RequestRun(state, ports, request.timeoutMs)
     for (const text of dropped) run.assume(text)
     return admitRequest(request, stages, run)
   }
