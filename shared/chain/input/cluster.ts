@@ -1,0 +1,129 @@
+import type { JsonObject } from '../../json.ts'
+import type { ClusterState } from '../context.ts'
+import { nameOf, stringAt, withMetadata } from '../fields.ts'
+import { storageKeyOf } from '../server/cluster.ts'
+import { loadChain } from '../server/load.ts'
+import type { InputFault, InputObject } from '../source.ts'
+import { type GroupResource, resourceText } from '../status.ts'
+import type { AdmissionChain, ChainPorts, ChainRequest, ChainResult } from '../types.ts'
+import type { SimulationInput } from './options.ts'
+
+/** Objects of these groups change the chain itself. */
+const CONFIGURING_GROUPS = ['admissionregistration.k8s.io', 'apiextensions.k8s.io']
+
+/** The given objects of a cluster, those of `old` in place of their namesakes. */
+export function givenObjects(input: SimulationInput): InputObject[] {
+  const { cluster, old = [], manifests, isCollection, namespace } = input
+  const layers = [isCollection ? manifests : [], cluster, old].map((objects) =>
+    objects.map((each) => ({ ...each, object: placed(each.object, namespace) })),
+  )
+  return layers.reduce((below, above) => {
+    const replaced = new Set(above.map(({ object }) => identityOf(object)))
+    return [...below.filter(({ object }) => !replaced.has(identityOf(object))), ...above]
+  })
+}
+
+/** Cluster-scoped objects lose the namespace again when they are decoded. */
+export function placed(object: JsonObject, namespace: string | undefined): JsonObject {
+  const own = stringAt(object, 'metadata', 'namespace')
+  return own ? object : withMetadata(object, { namespace: namespace || 'default' })
+}
+
+/** Equal for all versions of one object. */
+export function identityOf(object: JsonObject): string {
+  return `${groupOf(object)} ${stringAt(object, 'kind')} ${storageKeyOf(object)}`
+}
+
+function groupOf(object: JsonObject): string {
+  return stringAt(object, 'apiVersion').split('/').at(-2) ?? ''
+}
+
+/** A cluster that keeps what is admitted. Its chain is rebuilt only when its configuration changes. */
+export class GrowingCluster {
+  #chain: AdmissionChain
+  /** As given or as admitted, by identity. */
+  readonly #objects = new Map<string, InputObject>()
+  /** What the chain was built without, by resource and storage key. */
+  readonly #added = new Map<string, Map<string, JsonObject>>()
+  #changedGroup: string | undefined
+
+  constructor(chain: AdmissionChain, objects: readonly InputObject[]) {
+    this.#chain = chain
+    for (const each of objects) this.#objects.set(this.#identityOf(each.object), each)
+  }
+
+  get state(): ClusterState {
+    const built = this.#chain.cluster
+    const added = (resource: GroupResource) => this.#added.get(resourceText(resource))
+    return {
+      ...built,
+      get: (resource, namespace, name) =>
+        added(resource)?.get(`${namespace}/${name}`) ?? built.get(resource, namespace, name),
+      list: (resource, namespace) =>
+        mergedList(built.list(resource, namespace), added(resource), namespace),
+    }
+  }
+
+  admit(request: ChainRequest, ports: ChainPorts): Promise<ChainResult> {
+    return this.#chain.admit(request, ports, this.state)
+  }
+
+  /** An object of the cluster as its file has it. */
+  asWritten(held: JsonObject): JsonObject {
+    return this.#objects.get(identityOf(held))?.object ?? held
+  }
+
+  store(resource: GroupResource, input: InputObject): void {
+    const { object } = input
+    const name = resourceText(resource)
+    this.#objects.set(identityOf(object), input)
+    this.#added.set(
+      name,
+      (this.#added.get(name) ?? new Map<string, JsonObject>()).set(storageKeyOf(object), object),
+    )
+    if (CONFIGURING_GROUPS.includes(resource.group)) this.#changedGroup = resource.group
+    if (name === 'namespaces') this.#addDefaultAccount(nameOf(object))
+  }
+
+  /** Rebuilds the chain if `next` needs it. A run of policies, or one of CRDs, takes effect together. */
+  async settle(next?: JsonObject): Promise<readonly InputFault[]> {
+    if (this.#changedGroup === undefined || (next && groupOf(next) === this.#changedGroup))
+      return []
+    const { minor, isComplete } = this.#chain.cluster
+    const loaded = await loadChain({ objects: [...this.#objects.values()], minor, isComplete })
+    this.#changedGroup = undefined
+    if (!loaded.ok) return loaded.faults
+    this.#chain = loaded.chain
+    this.#added.clear()
+    return []
+  }
+
+  /** A controller gives one to every new namespace. */
+  #addDefaultAccount(namespace: string): void {
+    const accounts = { group: '', resource: 'serviceaccounts' }
+    if (this.state.get(accounts, namespace, 'default')) return
+    const metadata = { name: 'default', namespace }
+    this.store(accounts, { object: { apiVersion: 'v1', kind: 'ServiceAccount', metadata } })
+  }
+
+  #identityOf(object: JsonObject): string {
+    const served = this.#chain.cluster.catalog.resourceOf(
+      stringAt(object, 'apiVersion'),
+      stringAt(object, 'kind'),
+    )
+    return identityOf(
+      served?.isNamespaced ? object : withMetadata(object, { namespace: undefined }),
+    )
+  }
+}
+
+function mergedList(
+  built: readonly JsonObject[],
+  added: ReadonlyMap<string, JsonObject> | undefined,
+  namespace: string | undefined,
+): readonly JsonObject[] {
+  if (added === undefined) return built
+  return [...built.filter((object) => !added.has(storageKeyOf(object))), ...added.values()]
+    .filter((object) => !namespace || stringAt(object, 'metadata', 'namespace') === namespace)
+    .sort((a, b) => (storageKeyOf(a) < storageKeyOf(b) ? -1 : 1))
+}

@@ -1,0 +1,76 @@
+import type { JsonObject } from '../../json.ts'
+import { fieldAt, stringAt } from '../fields.ts'
+import type { InputObject } from '../source.ts'
+import type { ChainRequest } from '../types.ts'
+import {
+  type ControllerView,
+  type Dependent,
+  daemonPod,
+  jobPod,
+  replicaPod,
+  replicaSet,
+  scheduledJob,
+  statefulReplica,
+} from './dependents.ts'
+import { servedAs } from './target.ts'
+import { userNamed } from './user.ts'
+
+interface Controller {
+  /** Its ServiceAccount in kube-system. */
+  account: string
+  /** With any of these values in its spec, a workload gets nothing created. */
+  idleAt: JsonObject
+  creates(owner: JsonObject, view: ControllerView): Dependent[]
+}
+
+const CONTROLLERS = new Map<string, Controller>([
+  [
+    'apps/v1 Deployment',
+    { account: 'deployment-controller', idleAt: { paused: true }, creates: replicaSet },
+  ],
+  [
+    'apps/v1 ReplicaSet',
+    { account: 'replicaset-controller', idleAt: { replicas: 0 }, creates: replicaPod },
+  ],
+  [
+    'v1 ReplicationController',
+    { account: 'replication-controller', idleAt: { replicas: 0 }, creates: replicaPod },
+  ],
+  [
+    'apps/v1 StatefulSet',
+    { account: 'statefulset-controller', idleAt: { replicas: 0 }, creates: statefulReplica },
+  ],
+  ['apps/v1 DaemonSet', { account: 'daemon-set-controller', idleAt: {}, creates: daemonPod }],
+  [
+    'batch/v1 CronJob',
+    { account: 'cronjob-controller', idleAt: { suspend: true }, creates: scheduledJob },
+  ],
+  [
+    'batch/v1 Job',
+    {
+      account: 'job-controller',
+      idleAt: { suspend: true, parallelism: 0, completions: 0 },
+      creates: jobPod,
+    },
+  ],
+])
+
+/** What the controller of a stored workload requests next, for one replica. Empty for other objects. */
+export function controllerRequests(
+  { object: owner, locate }: InputObject,
+  view: ControllerView,
+): ChainRequest[] {
+  const controller = CONTROLLERS.get(`${stringAt(owner, 'apiVersion')} ${stringAt(owner, 'kind')}`)
+  if (controller === undefined) return []
+  const { account, idleAt, creates } = controller
+  if (Object.entries(idleAt).some(([field, value]) => fieldAt(owner, 'spec', field) === value))
+    return []
+  return creates(owner, view).map(({ object, template }) => ({
+    operation: 'CREATE',
+    resource: servedAs(object, view.cluster.catalog).gvr,
+    namespace: stringAt(owner, 'metadata', 'namespace'),
+    user: userNamed(`system:serviceaccount:kube-system:${account}`),
+    object,
+    locate: locate && ((path, offset) => locate(`${template}.${path}`, offset)),
+  }))
+}

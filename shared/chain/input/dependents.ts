@@ -1,0 +1,190 @@
+import type { JsonObject } from '../../json.ts'
+import type { ClusterState } from '../context.ts'
+import {
+  fieldAt,
+  nameOf,
+  objectAt,
+  objectsAt,
+  stringAt,
+  withFields,
+  withMetadata,
+} from '../fields.ts'
+import { generatedName, timestampOf } from '../generated.ts'
+import { withLastApplied } from '../merge/last-applied.ts'
+import { mergePatch } from '../merge/merge-patch.ts'
+import type { ChainPorts } from '../types.ts'
+
+/** An object that a controller creates for a workload. */
+export interface Dependent {
+  object: JsonObject
+  /** The path in the workload that it is made from. */
+  template: string
+}
+
+export type ControllerView = Pick<ChainPorts, 'random' | 'startedAt'> & { cluster: ClusterState }
+
+export function replicaSet(owner: JsonObject, view: ControllerView): Dependent[] {
+  const hash = madeUpHash(view)
+  const labels = { 'pod-template-hash': hash }
+  const { replicas = 1, minReadySeconds, selector, template } = objectAt(owner, 'spec')
+  const metadata = {
+    labels: objectAt(template, 'metadata', 'labels'),
+    annotations: objectAt(withLastApplied(owner, undefined), 'metadata', 'annotations'),
+  }
+  const spec = withFields({}, { replicas, minReadySeconds, selector, template })
+  const annotations = {
+    'deployment.kubernetes.io/desired-replicas': `${replicas}`,
+    'deployment.kubernetes.io/revision': '1',
+  }
+  const object = mergePatch(ownedBy(owner, { metadata, spec }), {
+    apiVersion: 'apps/v1',
+    kind: 'ReplicaSet',
+    metadata: {
+      name: `${nameOf(owner).slice(0, MAX_NAME_CHARS - hash.length - 1)}-${hash}`,
+      labels,
+      annotations,
+    },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels } } },
+  })
+  return [{ object, template: '' }]
+}
+
+const MAX_NAME_CHARS = 253
+
+export function scheduledJob(owner: JsonObject, { startedAt }: ControllerView): Dependent[] {
+  const minute = Math.floor(startedAt / 60_000)
+  const annotations = {
+    'batch.kubernetes.io/cronjob-scheduled-timestamp': timestampOf(minute * 60_000),
+  }
+  const object = mergePatch(ownedBy(owner, objectAt(owner, 'spec', 'jobTemplate')), {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: { name: `${nameOf(owner)}-${minute}`, annotations },
+  })
+  return [{ object, template: 'spec.jobTemplate' }]
+}
+
+export function replicaPod(owner: JsonObject): Dependent[] {
+  return [podOf(owner, {})]
+}
+
+export function jobPod(owner: JsonObject): Dependent[] {
+  const finalizers = ['batch.kubernetes.io/job-tracking']
+  if (stringAt(owner, 'spec', 'completionMode') !== 'Indexed')
+    return [podOf(owner, { metadata: { finalizers } })]
+  const index = { 'batch.kubernetes.io/job-completion-index': '0' }
+  const hostname = `${nameOf(owner)}-0`
+  const metadata = { generateName: `${hostname}-`, labels: index, annotations: index, finalizers }
+  return [podOf(owner, { metadata, spec: { hostname } })]
+}
+
+/** The taints under `node.kubernetes.io/` that a daemon tolerates. */
+const DAEMON_TAINTS = {
+  'not-ready': 'NoExecute',
+  unreachable: 'NoExecute',
+  'disk-pressure': 'NoSchedule',
+  'memory-pressure': 'NoSchedule',
+  'pid-pressure': 'NoSchedule',
+  unschedulable: 'NoSchedule',
+}
+
+export function daemonPod(owner: JsonObject, view: ControllerView): Dependent[] {
+  const spec = objectAt(owner, 'spec', 'template', 'spec')
+  const taints = {
+    ...DAEMON_TAINTS,
+    ...(spec.hostNetwork === true && { 'network-unavailable': 'NoSchedule' }),
+  }
+  const added = Object.entries(taints).map(([name, effect]) => ({
+    key: `node.kubernetes.io/${name}`,
+    operator: 'Exists',
+    effect,
+  }))
+  const own = objectsAt(spec, 'tolerations').filter(
+    (each) => !added.some(({ key, effect }) => each.key === key && each.effect === effect),
+  )
+  const node = nameOf(view.cluster.list({ group: '', resource: 'nodes' })[0]) || 'node'
+  const nodeSelectorTerms = [
+    { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] },
+  ]
+  const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } }
+  const labels = { 'controller-revision-hash': madeUpHash(view), 'pod-template-generation': '1' }
+  return [
+    podOf(owner, {
+      metadata: { labels },
+      spec: { affinity: { nodeAffinity }, tolerations: [...own, ...added] },
+    }),
+  ]
+}
+
+/** The first Pod that does not exist yet, after those of its claims that do not. */
+export function statefulReplica(owner: JsonObject, view: ControllerView): Dependent[] {
+  const exists = (resource: string, name: string) =>
+    view.cluster.get({ group: '', resource }, stringAt(owner, 'metadata', 'namespace'), name)
+  let ordinal = Number(fieldAt(owner, 'spec', 'ordinals', 'start') ?? 0)
+  while (exists('pods', `${nameOf(owner)}-${ordinal}`)) ordinal++
+  const name = `${nameOf(owner)}-${ordinal}`
+  const claimed = objectsAt(owner, 'spec', 'volumeClaimTemplates').map(nameOf)
+  const volumes = [
+    ...claimed.map((each) => ({
+      name: each,
+      persistentVolumeClaim: { claimName: `${each}-${name}` },
+    })),
+    ...objectsAt(owner, 'spec', 'template', 'spec', 'volumes').filter(
+      (volume) => !claimed.includes(stringAt(volume, 'name')),
+    ),
+  ]
+  const labels = {
+    'apps.kubernetes.io/pod-index': `${ordinal}`,
+    'controller-revision-hash': `${nameOf(owner)}-${madeUpHash(view)}`,
+    'statefulset.kubernetes.io/pod-name': name,
+  }
+  const subdomain = stringAt(owner, 'spec', 'serviceName') || null
+  const spec = { hostname: name, subdomain, ...(volumes.length > 0 && { volumes }) }
+  const claims = claimsOf(owner, name).filter(
+    ({ object }) => !exists('persistentvolumeclaims', nameOf(object)),
+  )
+  return [...claims, podOf(owner, { metadata: { name, labels }, spec })]
+}
+
+function claimsOf(owner: JsonObject, pod: string): Dependent[] {
+  const labels = objectAt(owner, 'spec', 'selector', 'matchLabels')
+  const namespace = stringAt(owner, 'metadata', 'namespace')
+  return objectsAt(owner, 'spec', 'volumeClaimTemplates').map((claim, index) => ({
+    object: mergePatch(claim, {
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: `${nameOf(claim)}-${pod}`, namespace, labels },
+    }),
+    template: `spec.volumeClaimTemplates[${index}]`,
+  }))
+}
+
+function podOf(owner: JsonObject, additions: JsonObject): Dependent {
+  const pod = withMetadata(ownedBy(owner, objectAt(owner, 'spec', 'template')), {
+    generateName: `${nameOf(owner)}-`,
+  })
+  return {
+    object: mergePatch({ apiVersion: 'v1', kind: 'Pod', ...pod }, additions),
+    template: 'spec.template',
+  }
+}
+
+/** What a controller takes from a template. Its name and namespace are ignored. */
+function ownedBy(owner: JsonObject, template: JsonObject): JsonObject {
+  const { labels, annotations, finalizers } = objectAt(template, 'metadata')
+  const { name, namespace, uid } = objectAt(owner, 'metadata')
+  const { apiVersion, kind } = owner
+  const reference = withFields(
+    { controller: true, blockOwnerDeletion: true },
+    { apiVersion, kind, name, uid },
+  )
+  return withMetadata(
+    { spec: objectAt(template, 'spec') },
+    { namespace, labels, annotations, finalizers, ownerReferences: [reference] },
+  )
+}
+
+/** As long as a real hash of a template, which depends on how Go prints its structs. */
+function madeUpHash(view: ControllerView): string {
+  return generatedName(generatedName('', view), view)
+}

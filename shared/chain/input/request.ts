@@ -1,0 +1,146 @@
+import type { Operation } from '../../admission/types.ts'
+import type { JsonObject } from '../../json.ts'
+import type { ServedResource } from '../catalog.ts'
+import type { ClusterState } from '../context.ts'
+import { fieldAt, nameOf, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
+import { kubectlApplyPatch } from '../merge/three-way.ts'
+import type { InputObject } from '../source.ts'
+import { resourceText } from '../status.ts'
+import type { ChainRequest } from '../types.ts'
+import type { SimulationInput } from './options.ts'
+import { type ManifestTarget, Unsendable } from './target.ts'
+import { userNamed } from './user.ts'
+
+type Content = Pick<ChainRequest, 'object' | 'locate' | 'patch' | 'stored' | 'options'>
+
+const VERBS: Readonly<Record<Operation, string>> = {
+  CREATE: 'create',
+  UPDATE: 'update',
+  DELETE: 'delete',
+  CONNECT: 'connect',
+}
+
+/** The request that kubectl would send for a manifest. Throws `Unsendable` and `StatusError`. */
+export function requestFor(
+  manifest: InputObject,
+  target: ManifestTarget,
+  input: SimulationInput,
+): ChainRequest {
+  const { resource, namespace, name } = target
+  const { user = userNamed(), dryRun, timeoutMs, isCollection } = input
+  const { gvr, subresource, verbs } = resource
+  const operation = input.operation ?? impliedOperation(target, input)
+  const verb = isCollection ? 'deletecollection' : VERBS[operation]
+  if (!verbs.includes(verb)) {
+    const what = `${resourceText(gvr)}${subresource && `/${subresource}`}`
+    throw new Unsendable('kind', `${what} does not support ${verb}, only ${verbs.join(', ')}`)
+  }
+  const needsName = !isCollection && (operation !== 'CREATE' || subresource !== '')
+  // Without this check, a DELETE would be about the whole collection.
+  if (needsName && name === '') throw new Unsendable('metadata', 'resource name may not be empty')
+  return {
+    operation,
+    resource: gvr,
+    ...(subresource && { subresource }),
+    ...(namespace && { namespace }),
+    ...(needsName && { name }),
+    user,
+    dryRun,
+    timeoutMs,
+    ...contentOf(operation, manifest, target, input),
+  }
+}
+
+function impliedOperation({ resource, stored }: ManifestTarget, input: SimulationInput): Operation {
+  if (input.isCollection) return 'DELETE'
+  if (input.patch || input.isServerSide) return 'UPDATE'
+  if (resource.subresource === '') return stored === undefined ? 'CREATE' : 'UPDATE'
+  if (resource.verbs.includes('connect')) return 'CONNECT'
+  return resource.verbs.includes('create') ? 'CREATE' : 'UPDATE'
+}
+
+function contentOf(
+  operation: Operation,
+  { object, locate }: InputObject,
+  target: ManifestTarget,
+  input: SimulationInput,
+): Content {
+  const { resource, name, stored = object } = target
+  const { body, fieldValidation = 'Strict' } = input
+  if (operation === 'DELETE') {
+    const options = { propagationPolicy: 'Background', ...body }
+    return input.isCollection ? { options } : { options, stored }
+  }
+  if (operation === 'CONNECT') return { stored, object: { ...typeOf(resource), ...body } }
+  if (operation === 'CREATE' && resource.subresource !== '') {
+    return {
+      stored,
+      object: { ...typeOf(resource), metadata: { name }, ...body },
+      options: { fieldValidation },
+    }
+  }
+  if (body !== undefined)
+    throw new Unsendable('', `the body of this ${operation} is the object itself`)
+  if (operation === 'CREATE') {
+    // kubectl clears the version, so that the output of `kubectl get` can be created again.
+    const isVersioned = stringAt(object, 'metadata', 'resourceVersion') !== ''
+    const sent = isVersioned ? withMetadata(object, { resourceVersion: undefined }) : object
+    return { object: sent, locate, options: { fieldManager: 'kubectl-create', fieldValidation } }
+  }
+  const { fieldManager, ...content } = updateOf(object, target, input)
+  return { ...content, locate, options: { fieldManager, fieldValidation } }
+}
+
+function updateOf(
+  object: JsonObject,
+  target: ManifestTarget,
+  { patch, isServerSide }: SimulationInput,
+): Content & { fieldManager: string } {
+  const { subresource, kind, verbs } = target.resource
+  if (patch) return { patch, stored: target.stored ?? object, fieldManager: 'kubectl-patch' }
+  if (isServerSide)
+    return {
+      patch: { type: 'apply', body: object },
+      stored: target.stored,
+      fieldManager: 'kubectl',
+    }
+  const stored = target.stored ?? assumedParent(object, subresource)
+  if (subresource === 'scale') {
+    const body = { spec: { replicas: replicasOf(object, target.parent) } }
+    return { patch: { type: 'merge', body }, stored, fieldManager: 'kubectl' }
+  }
+  if (!verbs.includes('patch')) return { object, stored, fieldManager: 'kubectl-replace' }
+  return {
+    patch: kubectlApplyPatch(stored, object, kind),
+    stored,
+    fieldManager: 'kubectl-client-side-apply',
+  }
+}
+
+/** The manifest without what only the subresource can write. */
+function assumedParent(object: JsonObject, subresource: string): JsonObject {
+  if (subresource === '')
+    throw new Unsendable('', `an UPDATE needs the old version of ${nameOf(object)}`)
+  if (subresource !== 'ephemeralcontainers') return withFields(object, { status: undefined })
+  return {
+    ...object,
+    spec: withFields(objectAt(object, 'spec'), { ephemeralContainers: undefined }),
+  }
+}
+
+function replicasOf(object: JsonObject, { kind }: ServedResource) {
+  const path = stringAt(kind.custom?.version, 'subresources', 'scale', 'specReplicasPath')
+  return fieldAt(object, ...(path || '.spec.replicas').slice(1).split('.')) ?? 1
+}
+
+function typeOf({ kind: { gvk } }: ServedResource): JsonObject {
+  return { apiVersion: gvk.group ? `${gvk.group}/${gvk.version}` : gvk.version, kind: gvk.kind }
+}
+
+/** `CREATE Pod shop/web`, with a `*` for what the API server will fill in. */
+export function titleOf(request: ChainRequest, { catalog }: ClusterState): string {
+  const { operation, resource, subresource, namespace, object } = request
+  const name = request.name || nameOf(object) || `${stringAt(object, 'metadata', 'generateName')}*`
+  const kind = catalog.resource(resource)?.kind.gvk.kind ?? resourceText(resource)
+  return `${operation} ${kind}${subresource ? `/${subresource}` : ''} ${namespace ? `${namespace}/` : ''}${name}`
+}

@@ -1,0 +1,124 @@
+import { nameOf, stringAt } from '../fields.ts'
+import { loadChain } from '../server/load.ts'
+import type { InputFault, InputObject } from '../source.ts'
+import { StatusError } from '../status.ts'
+import type { ChainPorts, ChainRequest, Simulation } from '../types.ts'
+import { GrowingCluster, givenObjects, identityOf, placed } from './cluster.ts'
+import { controllerRequests } from './controllers.ts'
+import type { SimulationInput } from './options.ts'
+import { requestFor, titleOf } from './request.ts'
+import { manifestTarget, Unsendable } from './target.ts'
+
+/**
+ * Submits manifests one after the other, as kubectl does. A manifest that cannot be sent is a
+ * fault, and the others are sent all the same.
+ */
+export async function simulate(
+  input: SimulationInput,
+  ports: ChainPorts,
+): Promise<{ simulations: Simulation[]; faults: InputFault[] }> {
+  const objects = givenObjects(input)
+  const loaded = await loadChain({ objects, minor: input.minor, isComplete: input.isComplete })
+  const faults = loaded.ok ? unrelatedOld(input) : [...loaded.faults]
+  if (!loaded.ok || faults.length > 0) return { simulations: [], faults }
+  const submission = new Submission(new GrowingCluster(loaded.chain, objects), input, ports)
+  return { simulations: await submission.run(), faults: submission.faults }
+}
+
+/** Old objects that match no manifest would silently turn the UPDATE into a CREATE. */
+function unrelatedOld({ old = [], manifests, namespace }: SimulationInput): InputFault[] {
+  const identity = ({ object }: InputObject) => identityOf(placed(object, namespace))
+  const submitted = new Set(manifests.map(identity))
+  if (old.some((each) => submitted.has(identity(each)))) return []
+  return old.slice(0, 1).map(({ object, locate }) => ({
+    message: `nothing that is submitted has the kind, namespace and name of the old ${stringAt(object, 'kind')} ${JSON.stringify(nameOf(object))}`,
+    place: locate?.('metadata.name'),
+  }))
+}
+
+class Submission {
+  readonly faults: InputFault[] = []
+  readonly #cluster: GrowingCluster
+  readonly #input: SimulationInput
+  readonly #ports: ChainPorts
+  readonly #collections = new Set<string>()
+
+  constructor(cluster: GrowingCluster, input: SimulationInput, ports: ChainPorts) {
+    this.#cluster = cluster
+    this.#input = input
+    this.#ports = ports
+  }
+
+  async run(): Promise<Simulation[]> {
+    const submitted: Simulation[] = []
+    for (const manifest of this.#input.manifests) {
+      this.faults.push(...(await this.#cluster.settle(manifest.object)))
+      const request = this.#requestFor(manifest)
+      if (request === undefined || this.#isRepeatedCollection(request)) continue
+      const simulation = await this.#play(request)
+      const stored = storedBy(simulation)
+      if (stored) this.#cluster.store(request.resource, stored)
+      submitted.push(simulation)
+    }
+    if (this.#input.hasControllers === false) return submitted
+    // Controllers keep trying, so they also find what stands after their workload.
+    this.faults.push(...(await this.#cluster.settle()))
+    const all: Simulation[] = []
+    for (const simulation of submitted) all.push(...(await this.#withDependents(simulation)))
+    return all
+  }
+
+  #requestFor(manifest: InputObject): ChainRequest | undefined {
+    try {
+      return requestFor(
+        manifest,
+        manifestTarget(manifest.object, this.#input, this.#cluster),
+        this.#input,
+      )
+    } catch (thrown) {
+      if (!(thrown instanceof Unsendable || thrown instanceof StatusError)) throw thrown
+      const place = manifest.locate?.(thrown instanceof Unsendable ? thrown.path : '')
+      this.faults.push({ message: thrown.message, place })
+      return undefined
+    }
+  }
+
+  #isRepeatedCollection({ resource, namespace }: ChainRequest): boolean {
+    if (!this.#input.isCollection) return false
+    const { size } = this.#collections
+    return (
+      this.#collections.add(`${resource.group} ${resource.resource} ${namespace}`).size === size
+    )
+  }
+
+  async #play(request: ChainRequest): Promise<Simulation> {
+    const { state } = this.#cluster
+    this.#input.onRequest?.(state)
+    return {
+      title: titleOf(request, state),
+      request,
+      result: await this.#cluster.admit(request, this.#ports),
+    }
+  }
+
+  async #withDependents(simulation: Simulation): Promise<Simulation[]> {
+    const owner = storedBy(simulation)
+    const view = { ...this.#ports, cluster: this.#cluster.state }
+    const all = [simulation]
+    for (const request of owner ? controllerRequests(owner, view) : []) {
+      const next = { ...(await this.#play(request)), owner: simulation.title }
+      all.push(...(await this.#withDependents(next)))
+      if (next.result.verdict === 'refused') break
+    }
+    return all
+  }
+}
+
+/** An undecided request counts too, so that every webhook that may be in the way is found. */
+function storedBy({ request, result: { verdict, object } }: Simulation): InputObject | undefined {
+  const { operation, subresource, dryRun, locate } = request
+  const isWrite = (operation === 'CREATE' || operation === 'UPDATE') && !subresource && !dryRun
+  return isWrite && verdict !== 'refused' && object && nameOf(object)
+    ? { object, locate }
+    : undefined
+}
