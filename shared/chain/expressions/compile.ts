@@ -1,38 +1,44 @@
 import { compile, formatIssues } from '../../cel/compile/compile.ts'
 import { ADMISSION_VARIABLES } from '../../cel/compile/declare/admission.ts'
 import { createEnvironment, type Environment } from '../../cel/compile/environment.ts'
-import { quote, trim } from '../../cel/library/strings.ts'
+import { trim } from '../../cel/library/strings.ts'
 import { kubernetesLibrary } from '../../cel/library/tiers/kyverno.ts'
 import { compileRegex } from '../../cel/regex/engine.ts'
 import { releasePlan } from '../../cel/release/plan.ts'
 import type { Program } from '../../cel/run/program.ts'
 import type { CompileResult, Issue, TypeName } from '../../cel/types.ts'
+import type { ObjectField } from '../kinds/validation/field.ts'
+import { quoted } from '../kinds/validation/printed.ts'
 import type { FieldError } from '../status.ts'
 
-/** An expression as it stands in a policy or webhook. */
-export interface WrittenExpression {
+/** An expression of a policy or webhook. */
+export interface AdmissionExpression {
   /** What the trace calls it: `validations[1]`. */
   name: string
   /** `spec.validations[1].expression`. */
   path: string
   source: string
+  /** An expression with a fault keeps its object from being stored. */
+  program: Program | { fault: string }
 }
-
-/** An expression with its program, or with the error that the API server refuses it with. */
-export type AdmissionExpression = WrittenExpression &
-  ({ program: Program; error?: undefined } | { error: FieldError })
 
 /** Where an expression stands decides what it may name. */
 type Use = 'check' | 'message' | 'mutation'
 
-export interface ExpressionRules {
+/** The release that runs an expression, and what the expression may name. */
+export interface ExpressionTarget {
   minor: number
   environment: Environment
-  allowedTypes: readonly TypeName[]
-  /** The API server compiles some fields without the white space around them. */
-  isTrimmed?: boolean
-  /** What it says of a blank expression. */
-  whenBlank?: string
+}
+
+/** The API server treats each field that holds an expression a little differently. */
+interface FieldRules {
+  allowedTypes?: readonly TypeName[]
+  /** Whether it checks the text without the white space around it, and whether it quotes it so. */
+  trims?: 'checked' | 'checked and quoted'
+  whenBlank?: Omit<FieldError, 'path'>
+  /** The result of the type checker, for variables, which are checked together. */
+  checked?: CompileResult | undefined
 }
 
 const regex = { compile: compileRegex }
@@ -60,37 +66,39 @@ export function admissionEnvironment(minor: number, use: Use, hasParams: boolean
   return environment
 }
 
-/** Checks and plans an expression as the API server does when its object is created. */
+/** Compiles a field as the API server does on creation, and adds to the field's errors. */
 export function compileExpression(
-  written: WrittenExpression,
-  rules: ExpressionRules,
+  field: ObjectField,
+  name: string,
+  target: ExpressionTarget,
+  rules: FieldRules,
 ): AdmissionExpression {
-  const { environment, allowedTypes, isTrimmed } = rules
-  const text = isTrimmed ? trim(written.source) : written.source
-  return planExpression(written, compile(text, environment, { allowedTypes }), rules)
+  const { path, text: source } = field
+  const made = programOf(source, target, rules)
+  if ('evaluate' in made) return { name, path, source, program: made }
+  field.errors.push({ path, ...made })
+  return { name, path, source, program: { fault: made.detail ?? made.type } }
 }
 
-/** The second half of `compileExpression`, for variables, which are checked together. */
-export function planExpression(
-  written: WrittenExpression,
-  result: CompileResult,
-  { minor, isTrimmed, whenBlank = '' }: Omit<ExpressionRules, 'environment' | 'allowedTypes'>,
-): AdmissionExpression {
-  const { path, source } = written
-  const refused = (error: Omit<FieldError, 'path'>) => ({ ...written, error: { path, ...error } })
-  if (trim(source) === '') return refused({ type: 'Required value', detail: whenBlank })
+function programOf(
+  source: string,
+  { minor, environment }: ExpressionTarget,
+  rules: FieldRules,
+): Program | Omit<FieldError, 'path'> {
+  if (trim(source) === '') return rules.whenBlank ?? { type: 'Required value' }
+  const text = rules.trims ? trim(source) : source
+  const result = rules.checked ?? compile(text, environment, rules)
   if (!result.ok) {
-    const text = isTrimmed ? trim(source) : source
-    const offset = source.indexOf(text) + (result.issues[0]?.offset ?? 0)
-    const detail = issuesText(text, result.issues)
-    return refused({ type: 'Invalid value', value: quote(text), detail, offset })
+    return {
+      type: 'Invalid value',
+      value: quoted(rules.trims === 'checked' ? source : text),
+      detail: issuesText(text, result.issues),
+      offset: source.indexOf(text) + (result.issues[0]?.offset ?? 0),
+    }
   }
   const planned = plannerOf(minor)(result.checked)
-  if (planned.ok) return { ...written, program: planned.program }
-  return refused({
-    type: 'Internal error',
-    detail: `program instantiation failed: ${planned.message}`,
-  })
+  if (planned.ok) return planned.program
+  return { type: 'Internal error', detail: `program instantiation failed: ${planned.message}` }
 }
 
 function plannerOf(minor: number): ReturnType<typeof releasePlan> {

@@ -1,4 +1,3 @@
-import { quote } from '../../cel/library/strings.ts'
 import { CelError } from '../../cel/values.ts'
 import type { JsonObject } from '../../json.ts'
 import { CEL_MATCH_CONDITIONS_COST } from '../../limits/cel.ts'
@@ -6,6 +5,7 @@ import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
 import { stringAt } from '../fields.ts'
+import { ObjectField } from '../kinds/validation/field.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
 import type { InputObject } from '../source.ts'
 import { aggregate, type FieldError } from '../status.ts'
@@ -50,9 +50,8 @@ export function compileConditions(
   options: Options,
 ): CompiledConditions {
   const names = conditions.map((condition) => stringAt(condition, 'name'))
-  const expressions = conditions.map((condition, index) =>
-    compileCondition(condition, index, options),
-  )
+  const list = new ObjectField([...conditions], options.path)
+  const expressions = compileList(list, options)
   const places = placesOf(options.locate)
   const evaluateWith: CompiledConditions['evaluateWith'] = (evaluator, input) => {
     if (expressions.length === 0) return MATCH
@@ -63,7 +62,7 @@ export function compileConditions(
     return verdictOf(names, evaluator.group(expressions, activation, budget))
   }
   return {
-    errors: conditionErrors(names, expressions, options.path),
+    errors: list.errors,
     evaluateWith,
     evaluate(matched, request, context) {
       const evaluator = new Evaluator(context, places)
@@ -73,17 +72,24 @@ export function compileConditions(
   }
 }
 
-function compileCondition(
-  condition: JsonObject,
-  index: number,
-  { minor, path, hasParams = false }: Options,
-): AdmissionExpression {
-  const source = stringAt(condition, 'expression')
-  const environment = admissionEnvironment(minor, 'check', hasParams)
-  return compileExpression(
-    { name: `matchConditions[${index}]`, path: `${path}[${index}].expression`, source },
-    { minor, environment, allowedTypes: ['bool'], isTrimmed: true },
-  )
+function compileList(
+  list: ObjectField,
+  { minor, hasParams = false }: Options,
+): AdmissionExpression[] {
+  if (list.size > MAX_MATCH_CONDITIONS) {
+    list.report('Too many', `must have at most ${MAX_MATCH_CONDITIONS} items`, list.size)
+  }
+  const target = { minor, environment: admissionEnvironment(minor, 'check', hasParams) }
+  const rules = { allowedTypes: ['bool'], trims: 'checked and quoted' } as const
+  const seen = new Set<string>()
+  return list.items.map((condition, index) => {
+    const field = condition.at('expression')
+    const expression = compileExpression(field, `matchConditions[${index}]`, target, rules)
+    const name = condition.at('name').require()
+    name?.satisfies(qualifiedNameErrors)
+    name?.uniqueIn(seen)
+    return expression
+  })
 }
 
 /** A false condition outweighs the errors of the others, but not an exhausted budget. */
@@ -97,33 +103,4 @@ function verdictOf(
   const errors = results.filter((result) => result instanceof CelError)
   if (errors.length === 0) return MATCH
   return { outcome: 'error', message: aggregate(errors.map(({ message }) => message)) }
-}
-
-function conditionErrors(
-  names: readonly string[],
-  expressions: readonly AdmissionExpression[],
-  path: string,
-): FieldError[] {
-  const errors: FieldError[] = []
-  if (names.length > MAX_MATCH_CONDITIONS) {
-    const detail = `must have at most ${MAX_MATCH_CONDITIONS} items`
-    errors.push({ path, type: 'Too many', value: String(names.length), detail })
-  }
-  const seen = new Set<string>()
-  for (const [index, name] of names.entries()) {
-    const error = expressions[index]?.error
-    if (error !== undefined) errors.push(error)
-    errors.push(...nameErrors(name, `${path}[${index}].name`, seen.has(name)))
-    seen.add(name)
-  }
-  return errors
-}
-
-function nameErrors(name: string, path: string, isTaken: boolean): FieldError[] {
-  if (name === '') return [{ path, type: 'Required value' }]
-  const value = quote(name)
-  const errors = qualifiedNameErrors(name).map(
-    (detail): FieldError => ({ path, type: 'Invalid value', value, detail }),
-  )
-  return isTaken ? [...errors, { path, type: 'Duplicate value', value }] : errors
 }

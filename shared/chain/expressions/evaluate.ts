@@ -1,5 +1,5 @@
 import { type Activation, BUDGET_MESSAGE } from '../../cel/run/frame.ts'
-import type { Program, RunResult } from '../../cel/run/program.ts'
+import type { RunResult } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
 import type { Budget, Host } from '../../cel/types.ts'
 import { CelError, type CelResult } from '../../cel/values.ts'
@@ -61,11 +61,9 @@ export class Evaluator {
     const options = { host: this.#host, budget }
     const results: CelResult[] = []
     for (const expression of expressions) {
-      if (expression.error !== undefined) {
-        results.push(new CelError(`compilation error: ${expression.error.detail}`))
-        continue
-      }
-      const result = expression.program.evaluate(activation, options)
+      const { program } = expression
+      if ('fault' in program) return new CelError(`compilation error: ${program.fault}`)
+      const result = program.evaluate(activation, options)
       this.#trace(expression, result)
       if (isOutOfBudget(result, budget)) return new CelError(BUDGET_MESSAGE)
       results.push(resultOf(expression, result))
@@ -76,16 +74,13 @@ export class Evaluator {
   #withVariables(inputs: Activation): Activation {
     if (this.#variables.size === 0) return inputs
     const programs: NamedProgram[] = []
-    for (const [name, each] of this.#variables) {
-      const program = each.error
-        ? { fault: each.error.detail ?? '' }
-        : this.#traced(each, each.program)
-      programs.push({ name, program })
-    }
+    for (const [name, each] of this.#variables) programs.push({ name, program: this.#traced(each) })
     return { ...inputs, variables: new Variables(programs, inputs) }
   }
 
-  #traced(variable: AdmissionExpression, program: Program): NamedProgram['program'] {
+  #traced(variable: AdmissionExpression): NamedProgram['program'] {
+    const { program } = variable
+    if ('fault' in program) return program
     let hasStarted = false
     return {
       evaluateFor: (parent, activation) => {

@@ -1,18 +1,20 @@
 import { compose } from '../../cel/compile/composition.ts'
-import { quote, trim } from '../../cel/library/strings.ts'
+import { trim } from '../../cel/library/strings.ts'
 import { RESERVED } from '../../cel/run/variables.ts'
 import type { JsonObject } from '../../json.ts'
 import {
   type AdmissionExpression,
   admissionEnvironment,
-  planExpression,
+  compileExpression,
+  type ExpressionTarget,
 } from '../expressions/compile.ts'
 import { type CompiledConditions, compileConditions } from '../expressions/conditions.ts'
 import type { PolicyVariables } from '../expressions/evaluate.ts'
-import { fieldAt, objectsAt, stringAt } from '../fields.ts'
+import { fieldAt, nameOf, objectsAt } from '../fields.ts'
+import { ObjectField } from '../kinds/validation/field.ts'
 import type { FieldError } from '../status.ts'
 import { compileMutations, type PolicyMutation } from './compile-mutations.ts'
-import { compileChecks, type PolicyChecks } from './compile-validations.ts'
+import { compileChecks, NO_EXPRESSION, type PolicyChecks } from './compile-validations.ts'
 
 /** The expressions of a ValidatingAdmissionPolicy or a MutatingAdmissionPolicy. */
 export interface PolicyPrograms extends PolicyChecks {
@@ -46,61 +48,41 @@ function compilePolicy(policy: JsonObject, minor: number): PolicyPrograms {
     path: 'spec.matchConditions',
     hasParams,
   })
-  const errors = [...conditions.errors]
-  const { variables, declareIn } = compileVariables(policy, minor, hasParams, errors)
-  const isMutating = policy.kind === 'MutatingAdmissionPolicy'
-  const environmentFor = (use: Parameters<typeof admissionEnvironment>[1]) => {
+  const spec = new ObjectField(policy.spec, 'spec', [...conditions.errors])
+  const environment = admissionEnvironment(minor, 'check', hasParams)
+  const { variables, declareIn } = compileVariables(spec.at('variables'), { minor, environment })
+  const targetFor = (use: Parameters<typeof admissionEnvironment>[1]) => {
     const base = admissionEnvironment(minor, use, hasParams)
-    return variables.size > 0 ? declareIn(base) : base
+    return { minor, environment: variables.size > 0 || use === 'mutation' ? declareIn(base) : base }
   }
-  const common = { minor, errors, conditions, variables }
-  if (isMutating) {
-    const mutations = compileMutations(policy, {
-      minor,
-      errors,
-      environment: environmentFor('mutation'),
-    })
+  const common = { minor, errors: spec.errors, conditions, variables }
+  if (policy.kind === 'MutatingAdmissionPolicy') {
+    const mutations = compileMutations(spec.at('mutations'), targetFor('mutation'))
     return { ...common, mutations, validations: [], messages: [], annotations: [] }
   }
-  const environments = {
-    environment: environmentFor('check'),
-    forMessages: environmentFor('message'),
-  }
-  return { ...common, mutations: [], ...compileChecks(policy, { minor, errors, ...environments }) }
+  const checks = compileChecks(spec, nameOf(policy), targetFor('check'), targetFor('message'))
+  return { ...common, mutations: [], ...checks }
 }
 
 /** Of two variables with the same name, the later one counts. */
-function compileVariables(
-  policy: JsonObject,
-  minor: number,
-  hasParams: boolean,
-  errors: FieldError[],
-) {
-  const written = objectsAt(policy, 'spec', 'variables').map((variable) => ({
-    name: stringAt(variable, 'name'),
-    expression: stringAt(variable, 'expression'),
+function compileVariables({ items }: ObjectField, target: ExpressionTarget) {
+  const written = items.map((each) => ({
+    name: each.at('name').text,
+    expression: each.at('expression').text,
   }))
-  const composition = compose(admissionEnvironment(minor, 'check', hasParams), written)
+  const composition = compose(target.environment, written)
   const variables = new Map<string, AdmissionExpression>()
-  for (const [index, { name, result }] of composition.variables.entries()) {
-    const path = `spec.variables[${index}]`
-    const source = written[index]?.expression ?? ''
-    const variable = planExpression(
-      { name: `variables.${name}`, path: `${path}.expression`, source },
-      result,
-      { minor, whenBlank: 'expression is not specified' },
-    )
-    errors.push(...variableNameErrors(name, `${path}.name`))
-    if (variable.error) errors.push(variable.error)
-    variables.set(name, variable)
+  for (const [index, item] of items.entries()) {
+    const name = item.at('name')
+    if (trim(name.text) === '') name.missing('name is not specified')
+    else if (!isIdentifier(name.text)) name.invalid('must be a valid CEL identifier')
+    const rules = { checked: composition.variables[index]?.result, whenBlank: NO_EXPRESSION }
+    const field = item.at('expression')
+    variables.set(name.text, compileExpression(field, `variables.${name.text}`, target, rules))
   }
   return { variables, declareIn: composition.declareIn }
 }
 
-function variableNameErrors(name: string, path: string): FieldError[] {
-  if (trim(name) === '') return [{ path, type: 'Required value', detail: 'name is not specified' }]
-  if (/^[A-Za-z_]\w*$/.test(name) && !RESERVED.split(' ').includes(name)) return []
-  return [
-    { path, type: 'Invalid value', value: quote(name), detail: 'must be a valid CEL identifier' },
-  ]
+function isIdentifier(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name) && !RESERVED.split(' ').includes(name)
 }
