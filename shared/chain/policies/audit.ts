@@ -1,8 +1,7 @@
 import { utf8 } from '../../bytes.ts'
-import type { JsonObject } from '../../json.ts'
+import { goJsonInOrder, type JsonObject } from '../../json.ts'
 import { MAX_AUDITED_FAILURES, MAX_POLICY_ANNOTATION_BYTES } from '../../limits/admission-policy.ts'
 import type { ChainContext } from '../context.ts'
-import { printed } from '../kinds/validation/printed.ts'
 import type { PolicyBinding } from './bind.ts'
 import type { PolicyFailure } from './validate.ts'
 
@@ -34,7 +33,7 @@ export class PolicyAudit {
     for (const [key, values] of this.#values) context.annotate(key, [...values].join(', '))
     if (this.#failures.length === 0) return
     const count = context.cluster.minor >= LISTS_FAILURES_SINCE ? MAX_AUDITED_FAILURES : 1
-    context.annotate(FAILURE_KEY, printed(this.#failures.slice(0, count)))
+    context.annotate(FAILURE_KEY, goJsonInOrder(this.#failures.slice(0, count)))
   }
 }
 

@@ -1,23 +1,24 @@
-import { applyPatch } from '../../admission/patch.ts'
 import { patchInvalid } from '../../admission/pointer.ts'
 import { CelError, type CelValue } from '../../cel/values.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { JsonObject } from '../../json.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
-import { DecodeError, type ServedKind, type ServedResource } from '../catalog.ts'
+import { DecodeError, type ServedKind } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
+import { asEncoded } from '../encode.ts'
 import { activationOf, type ExpressionInput } from '../expressions/activation.ts'
 import type { Evaluator } from '../expressions/evaluate.ts'
-import { withFields } from '../fields.ts'
 import { atomicPaths, mergeMembers } from '../merge/structured.ts'
 import { schemaMismatch } from '../merge/typed.ts'
+import { decodePatched, withinBounds, withOperations } from '../patched.ts'
 import { internalError } from '../status.ts'
 import type { PolicyMutation } from './compile-mutations.ts'
-import { configurationOf, operationsOf } from './patch-value.ts'
+import { withoutKind } from './namespace.ts'
+import { configurationOf, operationsOf, UnconvertibleValue } from './patch-value.ts'
 
 interface Patched {
   object: JsonObject
-  /** Why a patch that is not empty was dropped without an error. */
+  /** What the trace says beyond the API server's own words. */
   note?: string
 }
 
@@ -30,64 +31,96 @@ export function mutate(
   input: ExpressionInput,
   evaluator: Evaluator,
   cluster: ClusterState,
-): Patched | { error: string } {
+): Patched | { error: string; note?: string } {
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const results = evaluator.group([mutation], activationOf(input, true), budget)
   const value = results instanceof CelError ? results : (results[0] ?? null)
   if (value instanceof CelError) return { error: value.message }
-  const { matched, request } = input
   const patch = mutation.patchType === 'JSONPatch' ? withJsonPatch : withConfiguration
   try {
-    const patched = patch(request.object ?? {}, value, matched.kind)
-    if (isCustomScale(matched, cluster)) {
-      return { error: 'request to convert CR to an invalid group/version: autoscaling/v1' }
-    }
-    return { ...patched, object: matched.kind.withDefaults(patched.object) }
+    const patched = patch(value, input, cluster)
+    const error = conversionError(input, cluster)
+    return error
+      ? { error }
+      : { ...patched, object: input.matched.kind.withDefaults(patched.object) }
   } catch (thrown) {
-    if (thrown instanceof AdmissionError || thrown instanceof DecodeError)
-      return { error: thrown.message }
-    throw thrown
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    return {
+      error: thrown.message,
+      ...(thrown instanceof UnconvertibleValue && { note: thrown.advice }),
+    }
   }
 }
 
-/** The API server hands the patched Scale to the converter of the CRD, which does not know it. */
-function isCustomScale({ gvr, subresource }: ServedResource, { catalog }: ClusterState): boolean {
-  return subresource === 'scale' && catalog.resource(gvr)?.kind.custom !== undefined
+/** The API server converts a patched built-in object straight to the request's version, and cannot. */
+function conversionError(
+  { matched, request }: ExpressionInput,
+  { catalog }: ClusterState,
+): string | undefined {
+  if (matched.subresource === 'scale' && catalog.resource(matched.gvr)?.kind.custom) {
+    return 'request to convert CR to an invalid group/version: autoscaling/v1'
+  }
+  if (matched.kind.custom || matched.kind === request.resource.kind) return undefined
+  const named = ({ gvk }: ServedKind) => `(${gvk.version}.${gvk.kind})`
+  return `converting ${named(matched.kind)} to ${named(request.resource.kind)}: unknown conversion`
 }
 
-function withJsonPatch(object: JsonObject, value: CelValue, kind: ServedKind): Patched {
-  const operations = operationsOf(value)
+function withJsonPatch(
+  value: CelValue,
+  input: ExpressionInput,
+  { catalog, minor }: ClusterState,
+): Patched {
+  const live = input.request.object ?? {}
+  const operations = operationsOf(value, input, minor)
   try {
-    return { object: strictlyDecoded(applyPatch(object, operations), kind) }
+    const patched = withOperations(live, operations)
+    const { object, unknownFields } = decodePatched(patched, input.matched.kind, catalog)
+    if (unknownFields.length === 0) return { object }
+    // Unlike a webhook, a policy may not add an unknown field to a built-in kind.
+    const unknown = unknownFields.toSorted().map((path) => `unknown field "${path}"`)
+    throw internalError(`strict decoding error: ${unknown.join(', ')}`)
   } catch (thrown) {
     if (thrown instanceof DecodeError) throw internalError(thrown.message)
     if (!(thrown instanceof AdmissionError)) throw thrown
-    if (/^testing value .*: test failed$/s.test(thrown.message))
-      return { object, note: thrown.message }
-    throw patchInvalid(`JSON Patch: ${thrown.message}`, thrown)
+    const { message } = thrown
+    if (/^testing value .*: test failed$/s.test(message)) {
+      return { object: live, note: `the patch was dropped, because ${message}` }
+    }
+    throw patchInvalid(`JSON Patch: ${message}`, thrown)
   }
 }
 
-/** Unlike a webhook, a policy may not add an unknown field to a built-in kind. */
-function strictlyDecoded(patched: JsonObject, kind: ServedKind): JsonObject {
-  if (kind.custom) return patched
-  const { object, unknownFields } = kind.decode(patched)
-  if (unknownFields.length === 0) return object
-  const unknown = unknownFields.map((path) => `unknown field "${path}"`)
-  throw new DecodeError(`strict decoding error: ${unknown.join(', ')}`)
-}
-
-function withConfiguration(live: JsonObject, value: CelValue, kind: ServedKind): Patched {
-  const applied = withFields(configurationOf(value), { apiVersion: undefined, kind: undefined })
-  const refused = (cause: string) => patchInvalid(`error applying patch: ${cause}`)
-  const mismatch = schemaMismatch(applied, kind.schema)
-  if (mismatch) throw refused(`failed to convert patch object to typed object: ${mismatch}`)
-  const atomic = atomicPaths(applied, kind.schema).join(', ')
-  if (atomic) {
-    throw refused(
-      `invalid ApplyConfiguration: may not mutate atomic arrays, maps or structs: ${atomic}`,
+function withConfiguration(value: CelValue, input: ExpressionInput): Patched {
+  const { kind } = input.matched
+  const live = input.request.object ?? {}
+  const applied = withoutKind(configurationOf(value, input))
+  const cause = whyUnmergeable(live, applied, kind)
+  if (cause) throw patchInvalid(`error applying patch: ${cause}`)
+  const merged = withinBounds(() => mergeMembers(live, applied, kind.schema))
+  try {
+    return { object: kind.custom ? merged : kind.decode(asEncoded(merged)).object }
+  } catch (thrown) {
+    if (!(thrown instanceof DecodeError)) throw thrown
+    const { gvk } = kind
+    const target = `${gvk.group}/${gvk.version}, Kind=${gvk.kind}`
+    throw patchInvalid(
+      `unable to convert unstructured object to ${target}: ${thrown.message}`,
+      thrown,
     )
   }
-  const merged = mergeMembers(live, applied, kind.schema)
-  return { object: kind.custom ? merged : kind.decode(merged).object }
+}
+
+function whyUnmergeable(
+  live: JsonObject,
+  applied: JsonObject,
+  { schema, custom }: ServedKind,
+): string | undefined {
+  const mismatch = schemaMismatch(applied, schema)
+  if (mismatch) return `failed to convert patch object to typed object: ${mismatch}`
+  const atomic = atomicPaths(applied, schema).join(', ')
+  if (atomic)
+    return `invalid ApplyConfiguration: may not mutate atomic arrays, maps or structs: ${atomic}`
+  // A custom resource has not been validated yet, nor pruned since an earlier patch.
+  const invalid = custom && schemaMismatch(live, schema)
+  return invalid && `failed to convert original object to typed object: ${invalid}`
 }

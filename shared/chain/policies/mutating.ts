@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../json.ts'
+import type { ServedKind } from '../catalog.ts'
 import { changesBetween } from '../changes.ts'
 import {
   type ChainContext,
@@ -8,14 +9,15 @@ import {
 } from '../context.ts'
 import type { ExpressionInput } from '../expressions/activation.ts'
 import { Evaluator } from '../expressions/evaluate.ts'
+import { convertedBack } from '../patched.ts'
 import type { Reinvocation } from '../reinvocation.ts'
 import { convertedTo } from '../review.ts'
 import type { InputObject } from '../source.ts'
-import { StatusError } from '../status.ts'
+import { internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
 import { bindPolicies } from './bind.ts'
 import { mutate } from './mutate.ts'
-import { namespaceSupplier } from './namespace.ts'
+import { namespaceSupplier, withoutKind } from './namespace.ts'
 import {
   type PolicyInvocation,
   type StepLabel,
@@ -28,6 +30,11 @@ const stage = 'mutating-policy'
 const ANY_MUTATION = 'a mutation'
 
 type Ending = Pick<StepReport, 'outcome' | 'reason' | 'changes'>
+
+const CHANGED: Ending = { outcome: 'changed', reason: 'it changed the object' }
+const UNCHANGED: Ending = { outcome: 'passed', reason: 'it changed nothing' }
+const OTHER_VERSION =
+  'another policy patched another version, and only the version that runs last keeps its changes'
 
 /** One pass of the MutatingAdmissionPolicy stage, which gives the object to go on with. */
 export function mutatingPolicies(
@@ -59,11 +66,13 @@ export function mutatingPolicies(
 }
 
 class MutatingPass {
-  #request: RequestAttributes
+  readonly #request: RequestAttributes
   readonly #context: ChainContext
   readonly #reinvocation: Reinvocation
   readonly #denials: { message: string; reason: string }[] = []
-  #hasPatched = false
+  /** Each version is patched in a copy of its own. Only that of the last policy is kept. */
+  readonly #copies = new Map<ServedKind, JsonObject>()
+  #lastKind: ServedKind | undefined
   #lastMutator: StepLabel | undefined
 
   constructor(request: RequestAttributes, context: ChainContext, reinvocation: Reinvocation) {
@@ -100,26 +109,51 @@ class MutatingPass {
       const causes = this.#denials.map(({ message }) => ({ message }))
       throw new StatusError({ ...status, ...first, details: { ...status.details, causes } })
     }
+    const patched = this.#patched()
     // Even a patch without effect starts a second round, and makes its own policy due.
-    if (this.#hasPatched) this.#reinvocation.changed(ANY_MUTATION)
-    this.#reinvocation.leave(this.#request.object)
-    return this.#request.object
+    if (patched !== undefined) this.#reinvocation.changed(ANY_MUTATION)
+    const object = patched ?? this.#request.object
+    this.#reinvocation.leave(object)
+    return object
+  }
+
+  #patched(): JsonObject | undefined {
+    const kind = this.#lastKind
+    const copy = kind && this.#copies.get(kind)
+    if (kind === undefined || copy === undefined) return undefined
+    try {
+      return convertedBack(copy, kind, this.#request.resource.kind, this.#context.cluster.catalog)
+    } catch (thrown) {
+      if (!(thrown instanceof StatusError)) throw thrown
+      throw internalError(`failed to convert object: ${thrown.message}`)
+    }
+  }
+
+  #inputOf({ policy, matched, params }: PolicyInvocation): ExpressionInput {
+    const request = convertedTo(matched, this.#request, this.#context)
+    return {
+      matched,
+      request: { ...request, object: this.#copies.get(matched.kind) ?? request.object },
+      params: policy.paramKind?.resource?.kind.custom ? params : params && withoutKind(params),
+      namespace: namespaceSupplier(request, this.#context),
+    }
   }
 
   #invoke(invocation: PolicyInvocation, evaluator: Evaluator): Ending {
-    const { label, policy, matched, params } = invocation
-    const request = convertedTo(matched, this.#request, this.#context)
-    const input = { matched, request, params, namespace: namespaceSupplier(request, this.#context) }
+    const { label, policy, matched } = invocation
+    const input = this.#inputOf(invocation)
     // Conditions come first: their errors count in the second round even for a policy that is not due.
     const { outcome, message } = policy.programs.conditions.evaluateWith(evaluator, input)
     if (outcome === 'no-match')
-      return { outcome: 'skipped', reason: `matchCondition "${message}" is false` }
+      return { outcome: 'skipped', reason: `match condition ${message} is false` }
     if (outcome === 'error') return this.#fail(invocation, 'matchConditions', message)
     const id = `${label.name} ${label.parent} ${label.param}`
     const skipReason = this.#reinvocation.skipReason(id)
     if (skipReason !== undefined) return { outcome: 'skipped', reason: skipReason }
     const ending = this.#applyMutations(invocation, input, evaluator)
     const notes = [ending.reason, againText(this.#reinvocation.dueTo(id))]
+    if ([...this.#copies.keys()].some((kind) => kind !== matched.kind)) notes.push(OTHER_VERSION)
+    this.#lastKind = matched.kind
     if (ending.changes?.length) {
       notes.push(orderText(this.#lastMutator))
       this.#lastMutator = label
@@ -141,17 +175,11 @@ class MutatingPass {
     const notes: string[] = []
     for (const mutation of invocation.policy.programs.mutations) {
       const result = mutate(mutation, { ...input, request }, evaluator, cluster)
+      if (result.note) notes.push(`${mutation.name}: ${result.note}`)
       if ('error' in result) failures.push(this.#fail(invocation, mutation.name, result.error))
       else {
-        if (result.note) notes.push(`${mutation.name} was dropped: ${result.note}`)
         request = { ...request, object: result.object }
-        const object = cluster.catalog.convert(
-          result.object,
-          input.matched.kind,
-          request.resource.kind,
-        )
-        this.#request = { ...this.#request, object }
-        this.#hasPatched = true
+        this.#copies.set(input.matched.kind, result.object)
       }
     }
     const changes = changesBetween(input.request.object, request.object)
@@ -165,9 +193,6 @@ class MutatingPass {
     return { outcome: policy.ignoresErrors ? 'ignored' : 'failed', reason }
   }
 }
-
-const CHANGED: Ending = { outcome: 'changed', reason: 'it changed the object' }
-const UNCHANGED: Ending = { outcome: 'passed', reason: 'it changed nothing' }
 
 function againText(dueTo: string | undefined): string {
   if (dueTo === undefined) return ''

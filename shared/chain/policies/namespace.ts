@@ -1,5 +1,6 @@
 import type { JsonObject } from '../../json.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
+import { withFields } from '../fields.ts'
 import { NAMESPACES } from '../match.ts'
 import { notFound } from '../status.ts'
 
@@ -15,5 +16,10 @@ export function namespaceSupplier(
   if (context.cluster.isComplete && context.namespace(namespace) === undefined) {
     throw notFound(NAMESPACES, namespace)
   }
-  return () => context.namespace(namespace) ?? null
+  return () => withoutKind(context.namespace(namespace) ?? {})
+}
+
+/** A built-in object as the API server's caches hold it. */
+export function withoutKind(object: JsonObject): JsonObject {
+  return withFields(object, { apiVersion: undefined, kind: undefined })
 }

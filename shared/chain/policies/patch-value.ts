@@ -1,5 +1,4 @@
 import { patchInvalid } from '../../admission/pointer.ts'
-import type { JsonPatchOperation } from '../../admission/types.ts'
 import { toJson } from '../../cel/run/to-json.ts'
 import {
   CelError,
@@ -11,34 +10,64 @@ import {
   mapEntries,
   typeName,
 } from '../../cel/values.ts'
+import { AdmissionError } from '../../errors.ts'
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../json.ts'
+import type { ExpressionInput } from '../expressions/activation.ts'
 import { objectAt, objectsAt } from '../fields.ts'
+import { internalError } from '../status.ts'
+import { hasNestedObject, strayInObject, strayInValue } from './stray-values.ts'
 
-// From the value of a mutation's expression to a patch. Both functions throw `PATCH_INVALID`.
+/** The release from which a JSONPatch may have `Object` literals in a list or map. */
+const NESTS_OBJECTS_SINCE = 37
+const NOT_MARSHALLED = 'JSONPath valueExpression evaluated to a type that could not marshal to JSON'
+const NOT_TYPED = 'error applying patch: failed to convert patch object to typed object'
 
-/** The operations of a `list(JSONPatch)`. */
-export function operationsOf(value: CelValue): JsonPatchOperation[] {
-  const operations = objectsAt(throughProtobuf(jsonOf(value)))
-  for (const item of elementsOf(value) ?? [value]) {
-    if (!(item instanceof Message) || item.type !== 'JSONPatch') {
-      throw patchInvalid(`type mismatch: expected JSONPatch, got ${typeName(item)}`)
-    }
-    const inner = item.fields.get('value')
-    if (inner instanceof Message) checkTypeNames(inner)
+/** A value that the API server cannot put into a patch. Its own message does not say what to do. */
+export class UnconvertibleValue extends AdmissionError {
+  readonly advice: string
+
+  constructor(message: string, advice: string) {
+    super('PATCH_INVALID', message)
+    this.advice = advice
   }
-  // `applyPatch` checks each operation when its turn comes.
-  return operations.map(
-    ({ from, ...rest }): JsonObject => ({
-      op: '',
-      path: '',
-      ...(from && { from }),
-      ...rest,
-    }),
-  ) as JsonPatchOperation[]
 }
 
-/** The fields that an `Object{…}` sets. */
-export function configurationOf(value: CelValue): JsonObject {
+/** The operations of a `list(JSONPatch)`. Throws `PATCH_INVALID`. */
+export function operationsOf(value: CelValue, input: ExpressionInput, minor: number): JsonObject[] {
+  const operations = objectsAt(jsonOf(value))
+  return (elementsOf(value) ?? [value]).map((item, index) => {
+    const operand = checkedOperation(item).fields.get('value') ?? null
+    checkOperand(operand, input, minor)
+    const large = operand instanceof Message ? Number : String
+    const { from, ...rest } = objectAt(throughProtobuf(operations[index] ?? null, large))
+    return { op: '', path: '', ...(from && { from }), ...rest }
+  })
+}
+
+/** `dyn` gets other types past the checker. */
+function checkedOperation(item: CelValue): Message {
+  if (!(item instanceof Message) || item.type !== 'JSONPatch') {
+    throw patchInvalid(`type mismatch: expected JSONPatch, got ${typeName(item)}`)
+  }
+  for (const [name, field] of item.fields) {
+    if (name === 'value' || typeof field === 'string') continue
+    throw patchInvalid(`unexpected type ${typeName(field)} for JSONPatchType '${name}' field`)
+  }
+  return item
+}
+
+function checkOperand(value: CelValue, input: ExpressionInput, minor: number): void {
+  if (value instanceof Message) checkTypeNames(value)
+  const stray = strayInValue(value, input)
+  if (stray) throw new UnconvertibleValue(`${NOT_MARSHALLED}: ${stray.cause}`, stray.advice)
+  if (minor >= NESTS_OBJECTS_SINCE || !hasNestedObject(value)) return
+  throw internalError(
+    `before 1.${NESTS_OBJECTS_SINCE} the API server panics and drops the connection when the value of a JSONPatch is a list or map of Object literals; write them as maps`,
+  )
+}
+
+/** The fields that an `Object{…}` sets. Throws `PATCH_INVALID`. */
+export function configurationOf(value: CelValue, input: ExpressionInput): JsonObject {
   const configuration = objectAt(jsonOf(value))
   if (!(value instanceof Message)) {
     throw patchInvalid(
@@ -46,6 +75,8 @@ export function configurationOf(value: CelValue): JsonObject {
     )
   }
   checkTypeNames(value)
+  const stray = strayInObject(value, { input, patchType: 'ApplyConfiguration' })
+  if (stray) throw new UnconvertibleValue(`${NOT_TYPED}: ${stray.cause}`, stray.advice)
   return configuration
 }
 
@@ -56,14 +87,14 @@ function jsonOf(value: CelValue): JsonValue {
   return json
 }
 
-/** A `google.protobuf.Value` has only doubles: `2.0` is written `2`, and a large integer as a string. */
-function throughProtobuf(value: JsonValue): JsonValue {
-  if (typeof value === 'bigint') return String(value)
+/** A `google.protobuf.Value` has only doubles: `2.0` is written `2`, and a large integer does not fit. */
+function throughProtobuf(value: JsonValue, large: (integer: bigint) => JsonValue): JsonValue {
+  if (typeof value === 'bigint') return large(value)
   if (value instanceof JsonDouble) return value.value
-  if (Array.isArray(value)) return value.map(throughProtobuf)
+  if (Array.isArray(value)) return value.map((each) => throughProtobuf(each, large))
   if (!isJsonObject(value)) return value
   return Object.fromEntries(
-    Object.entries(value).map(([key, each]) => [key, throughProtobuf(each)]),
+    Object.entries(value).map(([key, each]) => [key, throughProtobuf(each, large)]),
   )
 }
 

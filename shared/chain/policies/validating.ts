@@ -96,7 +96,7 @@ class ValidatingPass {
   ): { outcome: StepOutcome; reason: string; warnings?: string[] } {
     const { label, policy, binding } = invocation
     if (unmet !== undefined)
-      return { outcome: 'skipped', reason: `matchCondition "${unmet}" is false` }
+      return { outcome: 'skipped', reason: `match condition ${unmet} is false` }
     if (failures[0] === undefined) return { outcome: 'passed', reason: passedText(policy) }
     const explain = (failure: PolicyFailure) => failureText(policy, failure, failures.length - 1)
     const counted = failures.filter(({ type }) => type === 'false' || !policy.ignoresErrors)
