@@ -1,8 +1,24 @@
 import { createDevCertificates } from '#functions/local/tls.ts'
-import type { JsonObject } from '#shared/json.ts'
+import type { GroupVersionKind } from '#shared/admission/types.ts'
+import type { JsonValue } from '#shared/json.ts'
 import type { Api } from './api.ts'
 import { startControlPlane } from './control-plane.ts'
 import type { Workspace } from './workspace.ts'
+
+export interface OpenApiSchema {
+  $ref?: string
+  allOf?: OpenApiSchema[]
+  type?: string
+  format?: string
+  enum?: string[]
+  properties?: Record<string, OpenApiSchema>
+  additionalProperties?: OpenApiSchema | true
+  items?: OpenApiSchema
+  default?: JsonValue
+  nullable?: boolean
+  'x-kubernetes-group-version-kind'?: GroupVersionKind[]
+  [extension: `x-kubernetes-${string}`]: unknown
+}
 
 /** What an API server publishes about one version of a group. */
 export interface ApiDocuments {
@@ -10,15 +26,19 @@ export interface ApiDocuments {
     groupVersion: string
     resources: { name: string; kind: string; namespaced: boolean; verbs: string[] }[]
   }
-  openapi: JsonObject
+  openapi: { components: { schemas: Record<string, OpenApiSchema> } }
 }
 
 /** An API server with the default APIs and MutatingAdmissionPolicy. */
-export async function startReferenceServer(workspace: Workspace): Promise<Api> {
+export async function startReferenceServer(
+  workspace: Workspace,
+  flags: readonly string[] = [],
+): Promise<Api> {
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const { api } = await startControlPlane(workspace, tls, [
     '--feature-gates=MutatingAdmissionPolicy=true',
     '--runtime-config=admissionregistration.k8s.io/v1beta1,admissionregistration.k8s.io/v1alpha1',
+    ...flags,
   ])
   return api
 }
@@ -34,4 +54,19 @@ export async function readApiDocuments(api: Api): Promise<ApiDocuments[]> {
       openapi: await get(`/openapi/v3${path}`),
     })),
   )
+}
+
+/** The schema of a kind, with every reference replaced by its target, and so perhaps cyclic. `$ref` becomes the target's bare name. */
+export function schemaOfKind({ openapi }: ApiDocuments, kind: string): OpenApiSchema {
+  const schemas = structuredClone(openapi.components.schemas)
+  const all = Object.values(schemas)
+  for (const { properties = {}, items, additionalProperties } of all) {
+    const members = [...Object.values(properties), items, additionalProperties]
+    all.push(...members.filter((member) => typeof member === 'object'))
+  }
+  for (const schema of all) {
+    const name = (schema.allOf?.[0] ?? schema).$ref?.split('/').at(-1)
+    if (name) Object.assign(schema, { ...schemas[name], ...schema, $ref: name.split('.').at(-1) })
+  }
+  return all.find((schema) => schema['x-kubernetes-group-version-kind']?.[0]?.kind === kind)!
 }

@@ -1,0 +1,200 @@
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { DecodeError, type ServedResource, type TypeSchema } from '#shared/chain/catalog.ts'
+import { changesBetween } from '#shared/chain/changes.ts'
+import { objectAt, withMetadata } from '#shared/chain/fields.ts'
+import { apiVersionOf } from '#shared/chain/kinds/api-version.ts'
+import { builtInResources } from '#shared/chain/kinds/built-in.ts'
+import { loadCatalog, TYPES_MINOR } from '#shared/chain/kinds/load.ts'
+import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { gadgets, withSpec } from '#test/shared/chain/kinds/definition.ts'
+import type { Api } from './parts/api.ts'
+import {
+  type ApiDocuments,
+  type OpenApiSchema,
+  readApiDocuments,
+  schemaOfKind,
+  startReferenceServer,
+} from './parts/api-documents.ts'
+import { MISSING } from './parts/programs.ts'
+import { samplesOf } from './parts/samples.ts'
+import { startWitness, type Witness } from './parts/witness.ts'
+import { Workspace } from './parts/workspace.ts'
+
+const TEXT = { type: 'string' }
+const OPEN = { 'x-kubernetes-preserve-unknown-fields': true }
+const PART = {
+  type: 'object',
+  properties: {
+    plain: TEXT,
+    defaulted: { ...TEXT, default: 'd' },
+    nullable: { ...TEXT, nullable: true },
+    both: { ...TEXT, nullable: true, default: 'd' },
+  },
+}
+const GADGET_SPEC = {
+  type: 'object',
+  properties: {
+    part: { ...PART, default: {} },
+    list: { type: 'array', items: { ...PART, default: {} } },
+    map: { type: 'object', additionalProperties: PART },
+    defaultedMap: { type: 'object', additionalProperties: { ...TEXT, default: 'd' } },
+    anyMap: { type: 'object', additionalProperties: true },
+    open: { type: 'object', ...OPEN, properties: { part: PART } },
+    openList: { type: 'array', ...OPEN, items: PART },
+    embedded: { ...PART, 'x-kubernetes-embedded-resource': true },
+  },
+}
+const GADGETS = gadgets(withSpec(GADGET_SPEC), {}, { served: false })
+
+const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [GADGETS] })
+
+const titleOf = ({ gvr, subresource }: ServedResource) =>
+  `${apiVersionOf(gvr)} ${gvr.resource}${subresource && `/${subresource}`}`
+const titled = (list: ServedResource[]) => list.map((each) => [titleOf(each), each] as const)
+
+const BUILT_IN = builtInResources(TYPES_MINOR).filter(
+  (each) => !titleOf(each).includes('/v1 mutatingadmissionpolic'),
+)
+/** No webhook is shown the configuration of admission. */
+const WITNESSED = [...BUILT_IN, catalog.resourceOf('example.com/v1', 'Gadget')!].filter(
+  ({ gvr, verbs }) => verbs.includes('create') && gvr.group !== 'admissionregistration.k8s.io',
+)
+const MUTATING_PLUGINS =
+  'ServiceAccount,Priority,DefaultTolerationSeconds,RuntimeClass,StorageObjectInUseProtection'
+
+describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
+  let workspace: Workspace
+  let api: Api
+  let documents: ApiDocuments[]
+  let witness: Witness
+  beforeAll(async () => {
+    workspace = new Workspace()
+    api = await startReferenceServer(workspace, [`--disable-admission-plugins=${MUTATING_PLUGINS}`])
+    await api('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', GADGETS)
+    await vi.waitFor(() => api('GET', '/openapi/v3/apis/example.com/v1'), { timeout: 60_000 })
+    documents = await vi.waitFor(() => readApiDocuments(api), { timeout: 60_000 })
+    const versions = WITNESSED.flatMap(catalog.equivalents).map(({ gvr }) => gvr)
+    witness = await startWitness(workspace, api, versions)
+  })
+  afterAll(() => workspace.close())
+
+  function publishedSchema({ gvr, kind }: ServedResource): OpenApiSchema {
+    const own = documents.find(({ discovery }) => discovery.groupVersion === apiVersionOf(gvr))
+    return schemaOfKind(own!, kind.gvk.kind)
+  }
+
+  test('are those of this minor version', async () => {
+    expect(JSON.parse(await api('GET', '/version')).minor).toBe(`${TYPES_MINOR}`)
+  })
+
+  test('are those that discovery lists', () => {
+    const listed = documents.flatMap(({ discovery: { groupVersion, resources } }) =>
+      resources.map(
+        ({ name, kind, namespaced, verbs }) =>
+          `${groupVersion} ${name} ${kind} ${namespaced} ${kind.endsWith('Options') ? 'connect' : verbs.sort()}`,
+      ),
+    )
+    const custom = ['v1', 'v2'].map(
+      (version) => catalog.resourceOf(`example.com/${version}`, 'Gadget')!,
+    )
+    const known = [...BUILT_IN, ...custom].map(
+      (each) => `${titleOf(each)} ${each.kind.gvk.kind} ${each.isNamespaced} ${each.verbs}`,
+    )
+    expect(known.sort()).toEqual(listed.sort())
+  })
+
+  test.each(titled(BUILT_IN.filter(({ verbs }) => !verbs.includes('connect'))))(
+    '%s has the fields and merge rules of its OpenAPI schema',
+    (title, resource) =>
+      expectSchema(resource.kind.schema, publishedSchema(resource), title, new Set()),
+  )
+
+  test.each(titled(WITNESSED))(
+    '%s is decoded, defaulted and converted alike',
+    async (_, resource) => {
+      const { gvk } = resource.kind
+      const differences = new Set<string>()
+      let shown = 0
+      for (const sample of samplesOf(publishedSchema(resource))) {
+        const identity = { name: 'a', namespace: resource.isNamespaced ? 'default' : undefined }
+        const object = withMetadata(
+          { ...sample, apiVersion: apiVersionOf(gvk), kind: gvk.kind },
+          identity,
+        )
+        const answer = await witness(pathOf(resource), object)
+        shown += answer.seen.length
+        for (const text of differencesFrom(answer, object, resource)) differences.add(text)
+      }
+      expect([...differences]).toEqual([])
+      expect(shown).toBeGreaterThan(50)
+    },
+  )
+})
+
+function pathOf({ gvr, subresource, isNamespaced }: ServedResource): string {
+  const root = `/${gvr.group ? 'apis' : 'api'}/${apiVersionOf(gvr)}`
+  return `${root}${isNamespaced ? '/namespaces/default' : ''}/${gvr.resource}${subresource && `/a/${subresource}`}`
+}
+
+function differencesFrom(
+  { seen, message }: Awaited<ReturnType<Witness>>,
+  written: JsonObject,
+  resource: ServedResource,
+): string[] {
+  const { kind } = resource
+  try {
+    const ours = kind.withDefaults(kind.decode(written).object)
+    const versions = [resource, ...catalog.equivalents(resource)]
+    return versions.flatMap(({ gvr, kind: to }) => {
+      const theirs = seen.find((each) => apiVersionOf(each.resource) === apiVersionOf(gvr))
+      if (theirs === undefined) return `not shown in ${gvr.version}: ${message}`
+      return changesBetween(
+        comparable(theirs.object),
+        comparable(catalog.convert(ours, kind, to)),
+      ).map((change) => stringifyJson({ ...change }))
+    })
+  } catch (thrown) {
+    if (!(thrown instanceof DecodeError)) throw thrown
+    return message.endsWith(`: ${thrown.message}`)
+      ? []
+      : [`${thrown.message} instead of ${message}`]
+  }
+}
+
+/** Without the metadata that the handler of a POST clears or adds. */
+function comparable(object: JsonObject): JsonObject {
+  const kept = Object.entries(objectAt(object, 'metadata')).filter(
+    ([key]) => !/^(uid|selfLink|creationTimestamp|deletion\w+|managedFields)$/.test(key),
+  )
+  return { ...object, metadata: Object.fromEntries(kept) }
+}
+
+function expectSchema(
+  ours: TypeSchema,
+  theirs: OpenApiSchema,
+  path: string,
+  visited: Set<OpenApiSchema>,
+): void {
+  if (visited.has(theirs)) return
+  visited.add(theirs)
+  const { properties = {}, items = theirs.additionalProperties } = theirs
+  const usual = theirs.items || theirs.format === 'byte' ? 'atomic' : 'granular'
+  const { fields = new Map(), topology = usual, keys, patchStrategy, patchMergeKey } = ours
+  expect(
+    [[...fields.keys()].sort(), ours.type === 'list', topology, keys, patchStrategy, patchMergeKey],
+    path,
+  ).toEqual([
+    Object.keys(properties).sort(),
+    theirs.type === 'array',
+    theirs['x-kubernetes-list-type'] ?? theirs['x-kubernetes-map-type'] ?? usual,
+    theirs['x-kubernetes-list-map-keys'],
+    theirs['x-kubernetes-patch-strategy'],
+    theirs['x-kubernetes-patch-merge-key'],
+  ])
+  if (typeof items === 'object') expectSchema(ours.items!, items, `${path}[]`, visited)
+  for (const [name, member] of Object.entries(properties)) {
+    const field = fields.get(name)
+    if (field.type === 'scalar') expect(field.default, `${path}.${name}`).toBe(member.default)
+    expectSchema(field, member, `${path}.${name}`, visited)
+  }
+}
