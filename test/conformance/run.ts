@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { runCelKubernetes, runCelSpec, type SuiteResult } from './cel.ts'
 import { runChain } from './chain.ts'
+import { runDefaults, runFields } from './kinds.ts'
 import { runKyvernoChainsaw } from './kyverno.ts'
 import { runKyvernoCli } from './kyverno-cli.ts'
 import { runNotation } from './notation.ts'
@@ -14,6 +15,8 @@ import { runWebhooks } from './webhooks.ts'
 const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>>> = {
   'cel/kubernetes.json': runCelKubernetes,
   'cel/spec.json': runCelSpec,
+  'vap/live/defaults.json': runDefaults,
+  'vap/live/fields.json': runFields,
   'signatures/sigstore-bundles': runSigstoreBundles,
   'signatures/notation': runNotation,
   'kyverno/chainsaw': runKyvernoChainsaw,
