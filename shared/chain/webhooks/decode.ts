@@ -51,13 +51,16 @@ function undecodable(cause: string): CallFailure {
   return clientFailure(`couldn't get version/kind; json parse error: ${cause}`)
 }
 
+const KNOWN_KINDS = /^(admission\.k8s\.io\/v1(beta1)? AdmissionReview|v1 Status)$/
+
 function kindFault(review: JsonObject, wanted: string): string | undefined {
   const apiVersion = stringAt(review, 'apiVersion') || wanted
   const kind = stringAt(review, 'kind') || 'AdmissionReview'
-  if (kind !== 'AdmissionReview' || !/^admission\.k8s\.io\/v1(beta1)?$/.test(apiVersion)) {
+  if (!KNOWN_KINDS.test(`${apiVersion} ${kind}`)) {
     return `no kind ${JSON.stringify(kind)} is registered for version ${JSON.stringify(apiVersion)} in scheme "pkg/util/webhook/client.go:71"`
   }
-  const [from, to] = [apiVersion, wanted].map((each) => `(${each.split('/')[1]}.AdmissionReview)`)
+  const from = `(${apiVersion.split('/').at(-1)}.${kind})`
+  const to = `(${wanted.split('/').at(-1)}.AdmissionReview)`
   return from === to ? undefined : `converting ${from} to ${to}: unknown conversion`
 }
 

@@ -28,19 +28,23 @@ export class HookClient {
       if (reply.type === 'unknown') return reply
       const pauseMs = retryAfterMs(reply)
       if (pauseMs === undefined || retries === MAX_WEBHOOK_RETRIES) return successful(reply)
-      if (!this.#wait(pauseMs, call)) throw clientFailure('context deadline exceeded')
+      if (!this.#wait(pauseMs, call)) throw transportFailure(call, 'context deadline exceeded')
     }
   }
 
   async #follow(first: HookCall): Promise<Answered | Unasked> {
     let call = first
-    for (let count = 0; count < MAX_WEBHOOK_REDIRECTS; count++) {
+    for (let count = 1; ; count++) {
       const reply = await this.#send(call)
-      const next = reply.type === 'response' ? redirected(call, reply) : undefined
+      if (reply.type === 'unknown') return reply
+      const next = redirected(call, reply)
       if (next === undefined) return reply
+      if (count === MAX_WEBHOOK_REDIRECTS) {
+        const url = reply.headers.location ?? ''
+        throw transportFailure({ url }, `stopped after ${count} redirects`)
+      }
       call = next
     }
-    throw transportFailure(call, `stopped after ${MAX_WEBHOOK_REDIRECTS} redirects`)
   }
 
   async #send(call: HookCall): Promise<Answered | Unasked> {
@@ -63,7 +67,7 @@ export class HookClient {
   }
 }
 
-function transportFailure({ url }: HookCall, cause: string): CallFailure {
+function transportFailure({ url }: Pick<HookCall, 'url'>, cause: string): CallFailure {
   return clientFailure(`Post ${JSON.stringify(url)}: ${cause}`)
 }
 
