@@ -25,11 +25,12 @@ export async function create(written: JsonObject, routed: RoutedRequest): Promis
   await runMutation(stages, attributesOf(routed, 'CREATE', sent, null), run)
   const mutated = run.object ?? sent
   const isStored = resource.subresource === '' && resource.verbs.includes('get')
-  await (isStored ? createStored(mutated, routed) : createVirtual(mutated, routed))
+  if (isStored) await store(routed, () => validateNew(mutated, routed))
+  else await createVirtual(mutated, routed)
   return 201
 }
 
-async function createStored(mutated: JsonObject, routed: RoutedRequest): Promise<void> {
+async function validateNew(mutated: JsonObject, routed: RoutedRequest): Promise<JsonObject> {
   const { request, resource, namespace, run } = routed
   run.begin('object-validation', 'preparation')
   const prefix = stringAt(mutated, 'metadata', 'generateName')
@@ -50,7 +51,7 @@ async function createStored(mutated: JsonObject, routed: RoutedRequest): Promise
   if (nameOf(request.stored) === name || run.cluster.get(resource.gvr, namespace, name)) {
     throw alreadyExists(resource.gvr, name)
   }
-  store(object, routed)
+  return object
 }
 
 /** An Eviction, a Binding, a TokenRequest or a review: admitted and acted on, but never stored. */

@@ -1,6 +1,6 @@
-import type { JsonObject } from '../../json.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { MAX_STORED_BYTES, MAX_WRITE_ATTEMPTS } from '../../limits/api-server.ts'
-import { DecodeError, type ServedKind } from '../catalog.ts'
+import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
 import { changesBetween } from '../changes.ts'
 import { asEncoded } from '../encode.ts'
 import { objectAt, stringAt, typeMetaOf, withMetadata } from '../fields.ts'
@@ -64,15 +64,40 @@ export async function untilUnchanged<T>(
   }
 }
 
-/** Leaves in `run.object` what a client would read back. */
-export function store(object: JsonObject, { request, resource: { kind }, run }: RoutedRequest) {
+/** Stores what `admit` gives, and leaves in `run.object` what a client would read back. */
+export async function store(
+  routed: RoutedRequest,
+  admit: () => Promise<JsonObject>,
+): Promise<void> {
+  if (write(await admit(), routed)) return
+  const reason = 'the object is too large, so the API server tries again without managed fields'
+  routed.run.end({ outcome: 'skipped', reason })
+  routed.run.attempt++
+  if (!write(await admit(), routed)) throw tooLargeToStore()
+}
+
+/** False if the object is too large. */
+function write(object: JsonObject, { request, resource: { kind }, run }: RoutedRequest): boolean {
   run.begin('storage', 'storage')
-  const pruned = kind.custom ? kind.decode(withValidMetadata(object, kind)).object : object
-  run.object = kind.withDefaults(asEncoded(pruned))
-  if (!request.dryRun && isLargerThan(run.object, MAX_STORED_BYTES)) throw tooLargeToStore()
+  const pruned = kind.custom
+    ? withValidMetadata(object, kind)
+    : withoutEmptyLists(object, kind.schema)
+  run.object = kind.withDefaults(asEncoded(kind.decode(pruned).object))
   const changes = changesBetween(object, run.object)
   const reason = 'the object is pruned and defaulted once more when it is stored'
   if (changes.length > 0) run.end({ outcome: 'changed', reason, changes })
+  return request.dryRun === true || !isLargerThan(run.object, MAX_STORED_BYTES)
+}
+
+/** Built-in objects are stored as protobuf, which cannot tell an empty list from none. */
+function withoutEmptyLists(object: JsonObject, { fields }: TypeSchema): JsonObject {
+  const inner = (value: JsonValue, schema: TypeSchema | undefined): JsonValue => {
+    if (isJsonObject(value) && schema?.type === 'struct') return withoutEmptyLists(value, schema)
+    if (!Array.isArray(value) || schema?.type !== 'list') return value
+    return value.length === 0 ? null : value.map((item) => inner(item, schema.items))
+  }
+  const members = Object.entries(object)
+  return Object.fromEntries(members.map(([key, value]) => [key, inner(value, fields?.get(key))]))
 }
 
 /** A metadata field that a patch gave a wrong type is dropped whole: one number costs all labels. */

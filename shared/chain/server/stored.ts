@@ -59,10 +59,14 @@ export function asStored(
 ): JsonObject {
   const metadata = objectAt(given, 'metadata')
   if (metadata.uid !== undefined) return given
+  const isDeleted = metadata.deletionTimestamp !== undefined
+  const isTerminating = isDeleted && given.kind === 'Namespace'
+  const isHeld = isDeleted && !isTerminating
   let object = withMetadata(given, {
     uid: generatedUid(context),
     resourceVersion: metadata.resourceVersion ?? SOME_REVISION,
     creationTimestamp: metadata.creationTimestamp ?? timestampOf(context.now()),
+    deletionGracePeriodSeconds: metadata.deletionGracePeriodSeconds ?? (isHeld ? 0 : undefined),
   })
   for (const stage of [...IN_TREE_PLUGINS, { mutate: prepareObject }]) {
     try {
@@ -72,7 +76,6 @@ export function asStored(
       if (!(thrown instanceof StatusError)) throw thrown
     }
   }
-  const isTerminating = given.kind === 'Namespace' && metadata.deletionTimestamp !== undefined
   const status = {
     ...objectAt(object, 'status'),
     ...objectAt(given, 'status'),

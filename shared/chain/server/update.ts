@@ -26,12 +26,12 @@ export async function update(routed: RoutedRequest): Promise<number> {
     if (creates && resource === parent) return create(wanted(null), routed)
     throw notFound(resource.gvr, name)
   }
-  const object = await untilUnchanged(first, routed, (stored) => {
+  const attempt = (stored: JsonObject) => {
     const live = resource.subresource === 'scale' ? scaleOf(stored, parent) : stored
     run.oldObject = withoutManagedFields(live)
     return admit(wanted(live), run.oldObject, routed)
-  })
-  store(object, routed)
+  }
+  await store(routed, () => untilUnchanged(first, routed, attempt))
   return 200
 }
 
