@@ -17,7 +17,12 @@ export function apiSender(server: string, ca: string, token: string): Send {
   const agent = new Agent({ ca, keepAlive: true, timeout: 30_000 })
   return async (method, path, body, contentType) => {
     const usual = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'
-    const headers = { authorization: `Bearer ${token}`, 'content-type': contentType ?? usual }
+    const headers = {
+      authorization: `Bearer ${token}`,
+      'content-type': contentType ?? usual,
+      // Node frames the body of a DELETE only if it is told how.
+      ...(body && { 'transfer-encoding': 'chunked' }),
+    }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(`${server}${path}`, { method, headers, agent }, resolve)
         .on('error', reject)
@@ -27,7 +32,9 @@ export function apiSender(server: string, ca: string, token: string): Send {
     return {
       code: response.statusCode!,
       text: (await bodyOf(response)).toString('utf8'),
-      warnings: warning.map((header) => JSON.parse(header.slice(header.indexOf('"')))),
+      warnings: warning.map((header) =>
+        JSON.parse(Buffer.from(header.slice(header.indexOf('"')), 'latin1').toString()),
+      ),
     }
   }
 }

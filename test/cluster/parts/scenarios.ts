@@ -1,0 +1,95 @@
+import { createServer } from 'node:https'
+import { vi } from 'vitest'
+import { bodyOf, closeServer, listenLocally } from '#functions/local/loopback.ts'
+import { createDevCertificates } from '#functions/local/tls.ts'
+import type { Answerer, HookCall } from '#shared/chain/answerer.ts'
+import { scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
+import { stringAt } from '#shared/chain/fields.ts'
+import type { ChainRequest } from '#shared/chain/types.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { KITES, resourceOf, type Scenario, staged } from '#test/shared/chain/scenarios/scenario.ts'
+import { startApiServer } from './control-plane.ts'
+import { startNeighbours } from './neighbours.ts'
+import type { Workspace } from './workspace.ts'
+
+const METHODS = { CREATE: 'POST', CONNECT: 'POST', UPDATE: 'PUT', DELETE: 'DELETE', GET: 'GET' }
+const PATCH_TYPES = {
+  json: 'json-patch+json',
+  merge: 'merge-patch+json',
+  strategic: 'strategic-merge-patch+json',
+  apply: 'apply-patch+yaml',
+}
+
+function pathOf(request: Pick<ChainRequest, 'resource' | 'namespace' | 'name' | 'subresource'>) {
+  const {
+    resource: { group, version, resource },
+    namespace,
+    name,
+    subresource,
+  } = request
+  const parts = [group ? '/apis' : '/api', group, version, namespace && 'namespaces', namespace]
+  return [...parts, resource, name, subresource].filter(Boolean).join('/')
+}
+
+/** A real API server, and an HTTPS server that plays the scripted webhooks of one scenario at a time. */
+export async function startScenarioServer(workspace: Workspace) {
+  const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+  const { api, send } = await startApiServer(workspace, tls, [])
+  const { inForce } = await startNeighbours(workspace, tls, api)
+  let current: { answer: Answerer; calls: HookCall[]; path: string }
+
+  const server = createServer(tls, async (incoming, outgoing) => {
+    const body = (await bodyOf(incoming)).toString('utf8')
+    const url = new URL(incoming.url!, origin)
+    const webhook = `${url.pathname.split('/').at(-1)}.hooks.test`
+    const call = { webhook, url: url.href, ...(body && { review: JSON.parse(body) }) } as HookCall
+    const scenario = current
+    scenario.calls.push(call)
+    const reply = await scenario.answer(call)
+    if (reply.concurrentChange) {
+      // The other client passes the same webhooks, which neither count nor script its calls.
+      current = { ...scenario, answer: scriptedAnswerer({ '*': [{}] }), calls: [] }
+      await api('PATCH', scenario.path, reply.concurrentChange)
+      current = scenario
+    }
+    if (reply.type === 'response') outgoing.writeHead(reply.status, reply.headers).end(reply.body)
+  })
+  workspace.onClose(() => closeServer(server))
+  const origin = `https://127.0.0.1:${await listenLocally(server)}`
+
+  const create = (object: JsonObject) => {
+    const namespace = stringAt(object, 'metadata', 'namespace')
+    return api('POST', pathOf({ resource: resourceOf(object), namespace }), object)
+  }
+  await create(KITES)
+  await vi.waitFor(() => api('GET', '/apis/toys.test/v1/kites'), 60_000)
+
+  function submit(request: ChainRequest) {
+    const { operation, patch, object, options } = request
+    const all = { ...options, ...(request.dryRun && { dryRun: ['All'] }) }
+    if (operation === 'DELETE') return send('DELETE', pathOf(request), all)
+    const url = `${pathOf(request)}?${new URLSearchParams(all as Record<string, string>)}`
+    if (patch === undefined) return send(METHODS[operation], url, object)
+    return send('PATCH', url, patch.body as object, `application/${PATCH_TYPES[patch.type]}`)
+  }
+
+  let count = 0
+  return async (scenario: Scenario) => {
+    const namespace = `site${count++}`
+    const site = { namespace, origin, caBundle: btoa(tls.ca) }
+    const { objects, configurations, answers, request } = staged(scenario, site)
+    const account = {
+      apiVersion: 'v1',
+      kind: 'ServiceAccount',
+      metadata: { name: 'default', namespace },
+    }
+    for (const object of [objects[0]!, account, ...objects.slice(1), ...configurations])
+      await create(object)
+    await inForce()
+    current = { answer: scriptedAnswerer(answers), calls: [], path: pathOf(request) }
+    const answered = await submit(request)
+    for (const each of configurations)
+      await send('DELETE', pathOf({ resource: resourceOf(each), name: namespace }))
+    return { ...answered, site, calls: current.calls }
+  }
+}
