@@ -1,6 +1,7 @@
 import { isJsonEqual, isJsonObject, type JsonValue } from '../../../json.ts'
 import { MAX_FIELD_ERRORS } from '../../../limits/validation.ts'
-import { fieldAt, stringsAt } from '../../fields.ts'
+import type { ChainContext } from '../../context.ts'
+import { fieldAt, listAt, stringAt, stringsAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { printed, quoted } from './printed.ts'
 
@@ -73,6 +74,21 @@ export class ObjectField {
     return new ObjectField(fieldAt(this.value, key), `${this.path}[${key}]`, this.errors)
   }
 
+  has(name: string): boolean {
+    return (fieldAt(this.value, name) ?? null) !== null
+  }
+
+  /** The distinct texts that the items of a list have in one member. */
+  column(name: string): Set<string> {
+    return new Set(listAt(this.value).map((item) => stringAt(item, name)))
+  }
+
+  /** The items of two lists, position by position. */
+  pairedWith(other: ObjectField): [ObjectField, ObjectField][] {
+    const others = other.items
+    return this.items.map((item, index) => [item, others[index] ?? other.holding(null)])
+  }
+
   /** Another value, to be reported at this place. */
   holding(value: JsonValue | undefined): ObjectField {
     return new ObjectField(value, this.path, this.errors)
@@ -98,6 +114,10 @@ export class ObjectField {
     return this.ifFilled
   }
 
+  requireAll(...names: string[]): void {
+    for (const name of names) this.at(name).require()
+  }
+
   equals(other: ObjectField): boolean {
     return isJsonEqual(this.value, other.value)
   }
@@ -120,8 +140,16 @@ export class ObjectField {
     this.report('Invalid value', detail, shown)
   }
 
-  unsupported(supported: readonly string[], shown = this.value ?? ''): void {
+  unsupported(supported: readonly string[], shown: JsonValue = this.value ?? ''): void {
     this.report('Unsupported value', `supported values: ${supported.map(quoted).join(', ')}`, shown)
+  }
+
+  duplicate(shown = this.value): void {
+    this.report('Duplicate value', undefined, shown)
+  }
+
+  notFound(): void {
+    this.report('Not found', undefined, this.text)
   }
 
   tooLong(bytes: number): void {
@@ -147,7 +175,7 @@ export class ObjectField {
 
   /** Adds the text to `seen`; one that is there already is an error. */
   uniqueIn(seen: Set<string>, text = this.text): void {
-    if (seen.has(text)) this.report('Duplicate value', undefined, text)
+    if (seen.has(text)) this.duplicate(text)
     seen.add(text)
   }
 
@@ -155,10 +183,13 @@ export class ObjectField {
     if (!this.equals(old)) this.invalid('field is immutable', shown)
   }
 
-  /** Runs checks, and tells whether they found nothing. */
+  /** Runs checks, and tells whether they found nothing. With a full list of errors, none passes. */
   passes(checks: () => void): boolean {
     const before = this.errors.length
     checks()
-    return this.errors.length === before
+    return this.errors.length === before && before < MAX_FIELD_ERRORS
   }
 }
+
+/** The checks of one kind after its metadata. `old` is not set on creation. */
+export type KindCheck = (object: ObjectField, old: ObjectField, context: ChainContext) => void

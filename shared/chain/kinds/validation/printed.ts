@@ -1,4 +1,11 @@
-import { goJsonString, isJsonObject, JsonDouble, type JsonValue } from '../../../json.ts'
+import { compareStrings } from '../../../cel/code-points.ts'
+import {
+  goJsonString,
+  isJsonObject,
+  JsonDouble,
+  type JsonObject,
+  type JsonValue,
+} from '../../../json.ts'
 
 const ESCAPES: Readonly<Record<string, string>> = {
   '\x07': 'a',
@@ -35,4 +42,26 @@ function asJson(value: JsonValue): string {
   if (!isJsonObject(value)) return `${value instanceof JsonDouble ? value.value : value}`
   const members = Object.entries(value).map(([key, each]) => `${asJson(key)}:${asJson(each)}`)
   return `{${members.join(',')}}`
+}
+
+/**
+ * An object as the API server's internal type prints: every member, under its Go name. `zero` is
+ * that type's zero value, in which an object stands for a pointer to another such type.
+ */
+export function internal(value: JsonValue, zero: JsonObject): JsonValue {
+  if (Array.isArray(value)) return value.map((item) => internal(item, zero))
+  if (!isJsonObject(value)) return value
+  const members = new Map(Object.entries(value).map(([key, each]) => [key.toLowerCase(), each]))
+  return Object.fromEntries(
+    Object.entries(zero).map(([key, empty]) => {
+      const member = members.get(key.toLowerCase()) ?? null
+      return [key, isJsonObject(empty) ? internal(member, empty) : (member ?? empty)]
+    }),
+  )
+}
+
+/** A map as Go prints it. */
+export function sortedMap(value: JsonValue): JsonValue {
+  if (!isJsonObject(value)) return value
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => compareStrings(a, b)))
 }

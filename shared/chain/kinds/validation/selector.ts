@@ -1,7 +1,10 @@
-import type { JsonObject } from '../../../json.ts'
+import type { JsonObject, JsonValue } from '../../../json.ts'
+import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
+import { objectAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { ObjectField } from './field.ts'
 import { labelValueErrors, qualifiedNameErrors } from './names.ts'
+import { sortedMap } from './printed.ts'
 
 /** What is wrong with a `metav1.LabelSelector` at this path. */
 export function validateLabelSelector(selector: JsonObject, path: string): FieldError[] {
@@ -19,10 +22,14 @@ export function checkLabels(labels: ObjectField): void {
 
 export function checkSelector(selector: ObjectField): void {
   checkLabels(selector.at('matchLabels'))
-  for (const requirement of selector.at('matchExpressions').items) checkRequirement(requirement)
+  for (const requirement of selector.at('matchExpressions').items) {
+    checkOperator(requirement)
+    requirement.at('key').satisfies(qualifiedNameErrors)
+    for (const value of requirement.at('values').items) value.satisfies(labelValueErrors)
+  }
 }
 
-function checkRequirement(requirement: ObjectField): void {
+export function checkOperator(requirement: ObjectField): void {
   const operator = requirement.at('operator')
   const values = requirement.at('values')
   if (['In', 'NotIn'].includes(operator.text)) {
@@ -30,6 +37,28 @@ function checkRequirement(requirement: ObjectField): void {
   } else if (['Exists', 'DoesNotExist'].includes(operator.text)) {
     values.ifFilled?.forbidden("may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
   } else operator.invalid('not a valid selector operator', operator.text)
-  requirement.at('key').satisfies(qualifiedNameErrors)
-  for (const value of values.items) value.satisfies(labelValueErrors)
+}
+
+/** A workload's valid selector has to match its own template. A missing one matches nothing. */
+export function checkSelects(spec: ObjectField): void {
+  const template = spec.at('template')
+  if (
+    spec.has('selector') &&
+    matchesLabels(objectAt(spec.value, 'selector'), labelsIn(objectAt(template.value)))
+  )
+    return
+  const labels = template.at('metadata').at('labels')
+  labels.invalid('`selector` does not match template `labels`', sortedMap(labels.value))
+}
+
+/** A selector with its members in the order in which the API server prints them. */
+export function shownSelector(selector: ObjectField): JsonValue {
+  if (!selector.isSet) return null
+  const terms = selector.at('matchExpressions').items.map(({ value }) => sortedMap(value))
+  return {
+    ...(selector.has('matchLabels') && {
+      matchLabels: sortedMap(selector.at('matchLabels').value),
+    }),
+    ...(terms.length > 0 && { matchExpressions: terms }),
+  }
 }

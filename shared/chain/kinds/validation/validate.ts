@@ -1,14 +1,31 @@
+import type { ServedResource } from '../../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../../context.ts'
-import type { FieldError } from '../../status.ts'
-import { ObjectField } from './field.ts'
+import { type FieldError, resourceText } from '../../status.ts'
+import { KIND_CHECKS } from './by-kind.ts'
+import { type KindCheck, ObjectField } from './field.ts'
 import { checkMetadata } from './metadata.ts'
+import { warningsAbout } from './warnings.ts'
 
-/** What the API server finds wrong with the prepared object of a CREATE or UPDATE, in its order. */
-export function validateObject(request: RequestAttributes, _context: ChainContext): FieldError[] {
+/**
+ * What the API server finds wrong with the prepared object of a CREATE or UPDATE, in its order and
+ * words. This is a subset of its rules: an object without errors may still break another one.
+ */
+export function validateObject(request: RequestAttributes, context: ChainContext): FieldError[] {
+  const { resource } = request
   // Reviews, evictions and the like are never stored, and need no name.
-  if (!request.resource.verbs.includes('get')) return []
+  if (!resource.verbs.includes('get')) return []
   const object = new ObjectField(request.object)
   const old = new ObjectField(request.oldObject)
-  checkMetadata(object.at('metadata'), old.at('metadata'), request.resource)
+  checkMetadata(object.at('metadata'), old.at('metadata'), resource)
+  checkOf(resource)?.(object, old, context)
+  if (object.errors.length === 0 && resource.subresource === '') {
+    for (const warning of warningsAbout(object, old, resource)) context.warn(warning)
+  }
   return object.errors
+}
+
+function checkOf(resource: ServedResource): KindCheck | undefined {
+  const { gvr, subresource } = resource
+  if (subresource === 'scale') return (scale) => scale.at('spec').at('replicas').nonNegative()
+  return KIND_CHECKS[resourceText(gvr) + (subresource && `/${subresource}`)]
 }

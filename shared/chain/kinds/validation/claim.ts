@@ -1,0 +1,50 @@
+import { objectAt } from '../../fields.ts'
+import { copiedFrom } from '../strategy/edit.ts'
+import { amountOf } from '../strategy/pod-spec.ts'
+import { differences } from './differences.ts'
+import type { KindCheck, ObjectField } from './field.ts'
+import { dnsSubdomainErrors } from './names.ts'
+import { checkSelector } from './selector.ts'
+
+const SHARED_MODES = ['ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOnce']
+
+export function checkClaimSpec(spec: ObjectField): void {
+  const modes = spec.at('accessModes')
+  modes.require('at least 1 access mode is required')
+  checkSelector(spec.at('selector'))
+  for (const mode of modes.texts) modes.holding(mode).oneOf(...SHARED_MODES, 'ReadWriteOncePod')
+  if (
+    modes.texts.includes('ReadWriteOncePod') &&
+    modes.texts.some((mode) => SHARED_MODES.includes(mode))
+  ) {
+    modes.forbidden('may not use ReadWriteOncePod with other access modes')
+  }
+  const storage = spec
+    .at('resources')
+    .at('requests')
+    .movedTo(`${spec.path}.resources`)
+    .key('storage')
+  if (amountOf(storage.value).value <= 0n) storage.require()?.invalid('must be greater than zero')
+  spec.at('storageClassName').ifFilled?.satisfies(dnsSubdomainErrors)
+  spec.at('volumeMode').ifSet?.oneOf('Block', 'Filesystem')
+}
+
+export const checkClaim: KindCheck = (claim, old) => {
+  const [spec, before] = [claim.at('spec'), old.at('spec')]
+  checkClaimSpec(spec)
+  if (!old.isSet) return
+  const isBound = claim.at('status').at('phase').text === 'Bound'
+  const mutable = [
+    ...['volumeName', 'storageClassName'].filter((name) => !before.has(name)),
+    ...(isBound ? ['resources.requests.storage', 'volumeAttributesClassName'] : []),
+  ]
+  const changes = differences(
+    before.value,
+    copiedFrom(objectAt(before.value), objectAt(spec.value), ...mutable),
+  )
+  if (changes) {
+    spec.forbidden(
+      `spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims\n${changes}`,
+    )
+  }
+}

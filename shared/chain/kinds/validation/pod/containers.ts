@@ -1,0 +1,142 @@
+import { CONTAINER_LISTS } from '../../strategy/pod-spec.ts'
+import type { ObjectField } from '../field.ts'
+import { dnsLabelErrors } from '../names.ts'
+import { MAX_PORT, PROTOCOLS, portNameErrors } from '../values.ts'
+import { checkEnvironment } from './env.ts'
+import { checkMounts } from './mounts.ts'
+import { checkProbes, PROBES } from './probes.ts'
+import { checkResources } from './resources.ts'
+import { checkContainerSecurity } from './security.ts'
+
+interface Surroundings {
+  spec: ObjectField
+  volumes: ReadonlyMap<string, ObjectField>
+  minor: number
+}
+
+const RESTART_RULES_SINCE = 35
+const RESTART_POLICIES = ['Always', 'Never', 'OnFailure']
+const NOT_EPHEMERAL = [
+  'ports',
+  'resources',
+  'resizePolicy',
+  'restartPolicy',
+  ...PROBES,
+  'lifecycle',
+]
+
+export function containersOf(spec: ObjectField): ObjectField[] {
+  return CONTAINER_LISTS.flatMap((list) => spec.at(list).items)
+}
+
+/** The three lists share their names: a duplicate is reported in the list that is checked later. */
+export function checkContainers(pod: Surroundings): void {
+  const { spec } = pod
+  const names = new Set<string>()
+  const containers = spec.at('containers').require()?.items ?? []
+  for (const container of containers) checkRegular(container, names, pod)
+  checkHostPorts(containers)
+  for (const container of spec.at('initContainers').items) checkInit(container, names, pod)
+  const targets = new Set(names)
+  for (const container of spec.at('ephemeralContainers').items) {
+    checkCommon(container, pod)
+    checkImagePadding(container)
+    container.at('name').uniqueIn(names)
+    checkEphemeral(container, targets)
+  }
+}
+
+function checkRegular(container: ObjectField, names: Set<string>, pod: Surroundings): void {
+  checkCommon(container, pod)
+  container.at('name').uniqueIn(names)
+  checkProbes(container, pod.spec.at('terminationGracePeriodSeconds').number)
+  const restart = container.at('restartPolicy').ifSet
+  if (pod.minor >= RESTART_RULES_SINCE) restart?.oneOf(...RESTART_POLICIES)
+  else restart?.forbidden('may not be set for non-init containers')
+}
+
+function checkInit(container: ObjectField, names: Set<string>, pod: Surroundings): void {
+  checkCommon(container, pod)
+  const restart = container.at('restartPolicy')
+  restart.ifSet?.oneOf(...(pod.minor >= RESTART_RULES_SINCE ? RESTART_POLICIES : ['Always']))
+  container.at('name').ifFilled?.uniqueIn(names)
+  // Init containers run one by one, so each is checked as a list of its own.
+  checkHostPorts([container.movedTo(`${pod.spec.path}.initContainers[0]`)])
+  if (restart.text === 'Always') {
+    checkProbes(container, pod.spec.at('terminationGracePeriodSeconds').number)
+    return
+  }
+  for (const name of ['lifecycle', ...PROBES]) {
+    container
+      .at(name)
+      .ifSet?.forbidden('may not be set for init containers without restartPolicy=Always')
+  }
+}
+
+function checkEphemeral(container: ObjectField, targets: ReadonlySet<string>): void {
+  const target = container.at('targetContainerName')
+  if (!targets.has(target.text)) target.ifFilled?.notFound()
+  const subPaths = container
+    .at('volumeMounts')
+    .items.flatMap((mount) => [mount.at('subPath'), mount.at('subPathExpr')])
+  for (const field of [...NOT_EPHEMERAL.map((name) => container.at(name)), ...subPaths]) {
+    field.ifFilled?.forbidden('cannot be set for an Ephemeral Container')
+  }
+}
+
+function checkCommon(container: ObjectField, { spec, volumes, minor }: Surroundings): void {
+  container.at('name').require()?.satisfies(dnsLabelErrors)
+  container.requireAll('image')
+  container.at('terminationMessagePolicy').oneOf('File', 'FallbackToLogsOnError')
+  checkPorts(container.at('ports'))
+  checkEnvironment(container, minor)
+  checkMounts(container, volumes)
+  container.at('imagePullPolicy').oneOf('Always', 'IfNotPresent', 'Never')
+  checkResources(container.at('resources'))
+  checkResizePolicy(container.at('resizePolicy'), spec)
+  if (container.has('securityContext'))
+    checkContainerSecurity(container.at('securityContext'), spec)
+}
+
+/** Only Pods are held to this: a template may have a blank for an image that is filled in later. */
+export function checkImagePadding(container: ObjectField): void {
+  const image = container.at('image')
+  if (image.text !== image.text.trim())
+    image.invalid('must not have leading or trailing whitespace')
+}
+
+function checkPorts(ports: ObjectField): void {
+  const names = new Set<string>()
+  for (const port of ports.items) {
+    const name = port.at('name').ifFilled
+    if (name?.passes(() => name.satisfies(portNameErrors))) name.uniqueIn(names)
+    port.at('containerPort').require()?.between(1, MAX_PORT)
+    port.at('hostPort').ifFilled?.between(1, MAX_PORT)
+    port.at('protocol').oneOf(...PROTOCOLS)
+  }
+}
+
+function checkHostPorts(containers: readonly ObjectField[]): void {
+  const seen = new Set<string>()
+  for (const port of containers.flatMap((container) => container.at('ports').items)) {
+    const host = port.at('hostPort')
+    host.ifFilled?.uniqueIn(
+      seen,
+      `${port.at('protocol').text}/${port.at('hostIP').text}/${host.number}`,
+    )
+  }
+}
+
+function checkResizePolicy(policies: ObjectField, spec: ObjectField): void {
+  const seen = new Set<string>()
+  for (const policy of policies.items) {
+    const resource = policy.at('resourceName').movedTo(policies.path)
+    const restart = policy.at('restartPolicy').movedTo(policies.path)
+    policy.uniqueIn(seen, resource.text)
+    resource.require()?.oneOf('cpu', 'memory')
+    restart.require()?.oneOf('NotRequired', 'RestartContainer')
+    if (spec.at('restartPolicy').text === 'Never' && restart.text !== 'NotRequired') {
+      restart.invalid("must be 'NotRequired' when `restartPolicy` is 'Never'")
+    }
+  }
+}

@@ -1,0 +1,116 @@
+import { asPrefix } from '../../../../cel/library/named-formats.ts'
+import type { ObjectField, TextRule } from '../field.ts'
+import { dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
+import {
+  checkMembers,
+  configKeyErrors,
+  type MemberChecks,
+  messagesIf,
+  patternRule,
+} from '../values.ts'
+
+const RELAXED_NAMES_SINCE = 32
+
+const strictName = patternRule(
+  '[-._a-zA-Z][-._a-zA-Z0-9]*',
+  "a valid environment variable name must consist of alphabetic characters, digits, '_', '-', or '.', and must not start with a digit",
+  'my.env-name',
+  'MY_ENV.NAME',
+  'MyEnvName1',
+)
+const relaxedName: TextRule = (name) =>
+  messagesIf([
+    /[^ -~]|=/.test(name),
+    "a valid environment variable name must consist only of printable ASCII characters other than '='",
+  ])
+
+const IDENTITY = ['metadata.name', 'metadata.namespace', 'metadata.uid']
+export const VOLUME_FIELDS = ['metadata.annotations', 'metadata.labels', ...IDENTITY]
+const ENV_FIELDS = [
+  ...IDENTITY,
+  'spec.nodeName',
+  'spec.serviceAccountName',
+  'status.hostIP',
+  'status.hostIPs',
+  'status.podIP',
+  'status.podIPs',
+]
+const KNOWN_FIELDS = [
+  ...VOLUME_FIELDS,
+  ...ENV_FIELDS,
+  'spec.restartPolicy',
+  'spec.schedulerName',
+  'status.phase',
+]
+const RESOURCES = ['limits', 'requests'].flatMap((list) =>
+  ['cpu', 'ephemeral-storage', 'memory'].map((name) => `${list}.${name}`),
+)
+
+const VALUE_SOURCES: MemberChecks = {
+  fieldRef: (ref) => checkFieldRef(ref, ENV_FIELDS),
+  resourceFieldRef: checkResourceRef,
+  configMapKeyRef: checkKeyRef,
+  secretKeyRef: checkKeyRef,
+  fileKeyRef: (ref) => ref.requireAll('key', 'volumeName', 'path'),
+}
+const MAP_SOURCES: MemberChecks = { configMapRef: checkMapRef, secretRef: checkMapRef }
+const SEVERAL = 'may not have more than one field specified at a time'
+
+/** `env` and `envFrom` of a container. */
+export function checkEnvironment(container: ObjectField, minor: number): void {
+  const nameRule = minor >= RELAXED_NAMES_SINCE ? relaxedName : strictName
+  for (const variable of container.at('env').items) {
+    variable.at('name').require()?.satisfies(nameRule)
+    if (variable.has('valueFrom')) checkValueFrom(variable)
+  }
+  const sources = container.at('envFrom')
+  for (const source of sources.items) {
+    source.at('prefix').ifFilled?.satisfies(nameRule)
+    const count = checkMembers(source, MAP_SOURCES)
+    if (count === 0) sources.invalid('must specify one of: `configMapRef` or `secretRef`', '')
+    if (count > 1) sources.invalid(SEVERAL, '')
+  }
+}
+
+function checkValueFrom(variable: ObjectField): void {
+  const from = variable.at('valueFrom')
+  const count = checkMembers(from, VALUE_SOURCES)
+  if (count === 0)
+    from.invalid(
+      'must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`',
+      '',
+    )
+  else if (variable.has('value')) from.invalid('may not be specified when `value` is not empty', '')
+  else if (count > 1) from.invalid(SEVERAL, '')
+}
+
+function checkKeyRef(ref: ObjectField): void {
+  ref.at('name').satisfies(dnsSubdomainErrors)
+  ref.at('key').require()?.satisfies(configKeyErrors)
+}
+
+function checkMapRef(ref: ObjectField): void {
+  ref.at('name').require()?.satisfies(asPrefix(dnsSubdomainErrors))
+}
+
+/** A field of the downward API. */
+export function checkFieldRef(ref: ObjectField, supported: readonly string[]): void {
+  const path = ref.at('fieldPath').require()
+  if (path === undefined) return
+  const refuse = (cause: string) => path.invalid(`error converting fieldPath: ${cause}`)
+  const version = ref.at('apiVersion').text
+  const name = path.text === 'spec.host' ? 'spec.nodeName' : path.text
+  const [, map, key = ''] = /^([^[]+)\['(.*)'\]$/s.exec(name) ?? []
+  if (version !== 'v1') refuse(`unsupported pod version: ${version}`)
+  else if (map === 'metadata.labels') ref.satisfies(qualifiedNameErrors, key)
+  else if (map === 'metadata.annotations')
+    ref.satisfies((text) => qualifiedNameErrors(text.toLowerCase()), key)
+  else if (map !== undefined) refuse(`field label does not support subscript: ${name}`)
+  else if (!KNOWN_FIELDS.includes(name)) refuse(`field label not supported: ${name}`)
+  else path.holding(name).oneOf(...supported)
+}
+
+export function checkResourceRef(ref: ObjectField): void {
+  const resource = ref.at('resource')
+  if (!/^(limits|requests)\.hugepages-/.test(resource.text)) resource.require()?.oneOf(...RESOURCES)
+}

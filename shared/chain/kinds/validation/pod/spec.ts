@@ -1,0 +1,100 @@
+import type { ObjectField } from '../field.ts'
+import { checkAnnotations } from '../metadata.ts'
+import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
+import { checkLabels } from '../selector.ts'
+import { ipErrors, MAX_INT32 } from '../values.ts'
+import { checkPodAnnotations, checkProfileAnnotations } from './annotations.ts'
+import { checkContainers, containersOf } from './containers.ts'
+import { checkResources } from './resources.ts'
+import { checkAffinity, checkSpread, checkToleration } from './scheduling.ts'
+import { checkOs, checkPodSecurity } from './security.ts'
+import { checkVolumes } from './volumes.ts'
+
+export function checkTemplate(template: ObjectField, minor: number): void {
+  // The API server leaves `metadata` out of these paths.
+  const metadata = template.at('metadata').movedTo(template.path)
+  const spec = template.at('spec')
+  checkLabels(metadata.at('labels'))
+  checkAnnotations(metadata.at('annotations'))
+  checkPodAnnotations(metadata.at('annotations'), spec)
+  checkPodSpec(spec, minor)
+  checkProfileAnnotations(template)
+  spec
+    .at('ephemeralContainers')
+    .ifFilled?.forbidden('ephemeral containers not allowed in pod template')
+}
+
+export function checkPodSpec(spec: ObjectField, minor: number): void {
+  checkContainers({ spec, volumes: checkVolumes(spec.at('volumes')), minor })
+  checkResources(spec.at('resources'))
+  if (spec.has('hostNetwork')) checkHostNetwork(spec)
+  spec.at('restartPolicy').oneOf('Always', 'OnFailure', 'Never')
+  spec.at('dnsPolicy').oneOf('ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None')
+  checkLabels(spec.at('nodeSelector'))
+  checkPodSecurity(spec)
+  if (spec.has('affinity')) checkAffinity(spec.at('affinity'))
+  checkDns(spec.at('dnsConfig'), spec.at('dnsPolicy').text)
+  checkGates(spec)
+  checkSpread(spec.at('topologySpreadConstraints'))
+  if (spec.at('hostUsers').value === false) checkUserNamespace(spec)
+  spec.at('serviceAccountName').ifFilled?.satisfies(dnsSubdomainErrors)
+  spec.at('nodeName').ifFilled?.satisfies(dnsSubdomainErrors)
+  spec.at('activeDeadlineSeconds').ifSet?.between(1, MAX_INT32)
+  spec.at('hostname').ifFilled?.satisfies(dnsLabelErrors)
+  spec.at('subdomain').ifFilled?.satisfies(dnsLabelErrors)
+  spec.at('tolerations').items.forEach(checkToleration)
+  spec.at('hostAliases').items.forEach(checkHostAlias)
+  spec.at('priorityClassName').ifFilled?.satisfies(dnsSubdomainErrors)
+  spec.at('runtimeClassName').ifSet?.satisfies(dnsSubdomainErrors)
+  spec.at('preemptionPolicy').ifSet?.require()?.oneOf('PreemptLowerPriority', 'Never')
+  if (spec.has('os')) checkOs(spec, containersOf(spec))
+}
+
+function checkHostNetwork(spec: ObjectField): void {
+  for (const port of spec
+    .at('containers')
+    .items.flatMap((container) => container.at('ports').items)) {
+    if (port.at('hostPort').equals(port.at('containerPort'))) continue
+    port.at('hostPort').ifFilled?.invalid('must match `containerPort` when `hostNetwork` is true')
+  }
+}
+
+function checkUserNamespace(spec: ObjectField): void {
+  for (const shared of [
+    spec.at('hostNetwork'),
+    spec.at('hostPID', 'HostPID'),
+    spec.at('hostIPC', 'HostIPC'),
+  ]) {
+    shared.ifFilled?.forbidden('when `hostUsers` is false')
+  }
+}
+
+function checkDns(config: ObjectField, policy: string): void {
+  const servers = config.at('nameservers')
+  if (policy === 'None') {
+    if (config.isSet)
+      servers.require('must provide at least one DNS nameserver when `dnsPolicy` is None')
+    else config.missing('must provide `dnsConfig` when `dnsPolicy` is None')
+  }
+  if (servers.size > 3) servers.invalid('must not have more than 3 nameservers')
+  for (const server of servers.items) server.satisfies(ipErrors)
+  if (config.at('searches').size > 32)
+    config.at('searches').invalid('must not have more than 32 search paths')
+  for (const option of config.at('options').items)
+    if (!option.has('name')) option.missing('must not be empty')
+}
+
+function checkGates(spec: ObjectField): void {
+  for (const gate of spec.at('readinessGates').items)
+    gate.at('conditionType').satisfies(qualifiedNameErrors)
+  const seen = new Set<string>()
+  for (const gate of spec.at('schedulingGates').items) {
+    gate.satisfies(qualifiedNameErrors, gate.at('name').text)
+    gate.uniqueIn(seen, gate.at('name').text)
+  }
+}
+
+function checkHostAlias(alias: ObjectField): void {
+  alias.at('ip').satisfies(ipErrors)
+  for (const name of alias.at('hostnames').items) name.satisfies(dnsSubdomainErrors)
+}

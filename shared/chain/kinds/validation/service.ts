@@ -1,0 +1,163 @@
+import type { ChainContext } from '../../context.ts'
+import { objectAt } from '../../fields.ts'
+import { hasHealthCheck, isExternal } from '../strategy/service.ts'
+import type { KindCheck, ObjectField } from './field.ts'
+import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from './names.ts'
+import { internal } from './printed.ts'
+import { checkLabels } from './selector.ts'
+import { checkPort, cidrErrors, ipErrors, messagesIf, PROTOCOLS } from './values.ts'
+
+const PORT = { Name: '', Protocol: '', AppProtocol: null, Port: 0, TargetPort: 0, NodePort: 0 }
+const ONLY_BALANCED = "may only be used when `type` is 'LoadBalancer'"
+const NOT_EXTERNAL_NAME = 'may not be set for ExternalName services'
+const MAX_AFFINITY_SECONDS = 86_400
+
+const isHeadless = (spec: ObjectField) => spec.at('clusterIP').text === 'None'
+
+export const checkService: KindCheck = (service, old, context) => {
+  const spec = service.at('spec')
+  const type = spec.at('type')
+  // Allocation comes first, and ends the request if it fails.
+  if (type.text !== 'ExternalName' && !spec.passes(() => checkAddresses(spec))) return
+  const [address] = spec.at('clusterIPs').items
+  const stored = old.at('spec').at('clusterIP')
+  if (stored.isFilled && !address?.equals(stored))
+    address?.invalid('may not change once set', spec.at('clusterIPs').value)
+  if (!isHeadless(spec) && type.text !== 'ExternalName') spec.requireAll('ports')
+  if (isHeadless(spec) && ['LoadBalancer', 'NodePort'].includes(type.text))
+    address?.invalid(`may not be set to 'None' for ${type.text} services`)
+  if (type.text === 'ExternalName') checkExternalName(spec)
+  checkPorts(spec.at('ports'))
+  checkLabels(spec.at('selector'))
+  checkAffinity(spec)
+  for (const ip of spec.at('externalIPs').items) ip.satisfies(ipErrors)
+  type.oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')
+  checkNodePorts(spec, context)
+  checkDistinctPorts(spec.at('ports'))
+  checkBalancer(spec)
+  checkTraffic(spec)
+}
+
+function checkAddresses(spec: ObjectField): void {
+  const addresses = spec.at('clusterIPs')
+  if (!spec.has('clusterIP')) addresses.invalid('must be empty when `clusterIP` is not specified')
+  else if (addresses.texts[0] !== spec.at('clusterIP').text)
+    addresses.invalid('first value must match `clusterIP`')
+  const seen = new Set<string>()
+  for (const family of spec.at('ipFamilies').items) {
+    family.oneOf('IPv4', 'IPv6')
+    family.uniqueIn(seen)
+  }
+  spec.at('ipFamilyPolicy').oneOf('PreferDualStack', 'RequireDualStack', 'SingleStack')
+  if (!isHeadless(spec)) for (const address of addresses.items) address.satisfies(ipErrors)
+}
+
+function checkExternalName(spec: ObjectField): void {
+  for (const name of ['clusterIPs', 'ipFamilies', 'ipFamilyPolicy'])
+    spec.at(name).ifSet?.forbidden(NOT_EXTERNAL_NAME)
+  const name = spec.at('externalName')
+  name.holding(name.text.replace(/\.$/, '')).require()?.satisfies(dnsSubdomainErrors)
+}
+
+function checkPorts(ports: ObjectField): void {
+  const names = new Set<string>()
+  for (const port of ports.items) {
+    const name = ports.size > 1 ? port.at('name').require() : port.at('name').ifFilled
+    name?.satisfies(dnsLabelErrors)
+    name?.uniqueIn(names)
+    checkPort(port.at('port'))
+    port.at('protocol').oneOf(...PROTOCOLS)
+    checkPort(port.at('targetPort'))
+    port.at('appProtocol').ifSet?.satisfies(qualifiedNameErrors)
+  }
+}
+
+function checkAffinity(spec: ObjectField): void {
+  spec.at('sessionAffinity').oneOf('ClientIP', 'None')
+  const seconds = spec.at('sessionAffinityConfig').at('clientIP').at('timeoutSeconds')
+  if (seconds.number > 0 && seconds.number <= MAX_AFFINITY_SECONDS) return
+  seconds.ifSet?.invalid(`must be greater than 0 and less than ${MAX_AFFINITY_SECONDS}`)
+}
+
+function checkNodePorts(spec: ObjectField, context: ChainContext): void {
+  const seen = new Set<string>()
+  for (const port of spec.at('ports').items.filter((each) => each.has('nodePort'))) {
+    const node = port.at('nodePort')
+    const key = `${node.number}/${port.at('protocol').text}`
+    if (spec.at('type').text === 'ClusterIP')
+      node.forbidden("may not be used when `type` is 'ClusterIP'")
+    else if (
+      spec.at('type').text !== 'ExternalName' &&
+      (node.number < 30_000 || node.number > 32_767)
+    ) {
+      context.assume(
+        `the cluster's range of node ports is not the default 30000-32767, and includes ${node.number}`,
+      )
+      checkPort(node)
+    }
+    if (seen.has(key)) node.duplicate()
+    seen.add(key)
+  }
+}
+
+function checkDistinctPorts(ports: ObjectField): void {
+  const seen = new Set<string>()
+  for (const each of ports.items) {
+    const [port, protocol] = [each.at('port').number, each.at('protocol').text]
+    if (seen.has(`${port}/${protocol}`)) each.duplicate(internal({ port, protocol }, PORT))
+    seen.add(`${port}/${protocol}`)
+  }
+}
+
+function checkBalancer(spec: ObjectField): void {
+  const isBalanced = spec.at('type').text === 'LoadBalancer'
+  const ranges = spec.at('loadBalancerSourceRanges', 'LoadBalancerSourceRanges')
+  if (!isBalanced) ranges.ifSet?.forbidden(ONLY_BALANCED)
+  for (const range of ranges.items) range.satisfies(cidrErrors, range.text.trim())
+  if (isBalanced) spec.at('loadBalancerClass').ifSet?.satisfies(qualifiedNameErrors)
+  else
+    for (const name of ['allocateLoadBalancerNodePorts', 'loadBalancerClass'])
+      spec.at(name).ifSet?.forbidden(ONLY_BALANCED)
+}
+
+function checkTraffic(spec: ObjectField): void {
+  const external = spec.at('externalTrafficPolicy').ifSet
+  if (isExternal(objectAt(spec.value))) external?.oneOf('Cluster', 'Local')
+  else external?.invalid('may only be set for externally-accessible services')
+  if (!hasHealthCheck(objectAt(spec.value))) {
+    spec
+      .at('healthCheckNodePort')
+      .ifSet?.invalid(
+        "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'",
+      )
+  }
+  spec.at('internalTrafficPolicy').ifSet?.oneOf('Cluster', 'Local')
+  spec.at('trafficDistribution').ifSet?.oneOf('PreferClose', 'PreferSameZone', 'PreferSameNode')
+}
+
+export function serviceWarnings(service: ObjectField): string[] {
+  const spec = service.at('spec')
+  const isAlias = spec.at('type').text === 'ExternalName'
+  return messagesIf(
+    [
+      isHeadless(spec) && spec.has('loadBalancerIP'),
+      'spec.loadBalancerIP is ignored for headless services',
+    ],
+    [
+      isHeadless(spec) && spec.has('externalIPs'),
+      'spec.externalIPs is ignored for headless services',
+    ],
+    [
+      isHeadless(spec) && spec.at('sessionAffinity').text !== 'None',
+      'spec.SessionAffinity is ignored for headless services',
+    ],
+    [
+      isAlias && spec.has('externalIPs'),
+      'spec.externalIPs is ignored when spec.type is "ExternalName"',
+    ],
+    [
+      !isAlias && spec.has('externalName'),
+      'spec.externalName is ignored when spec.type is not "ExternalName"',
+    ],
+  )
+}

@@ -1,0 +1,128 @@
+import { utf8Length } from '../../../cel/code-points.ts'
+import { Ip, parseIp } from '../../../cel/library/ip.ts'
+import { mismatch } from '../../../cel/library/named-formats.ts'
+import type { ObjectField, TextRule } from './field.ts'
+
+/** A rule from one of Kubernetes' own patterns, which its message quotes. */
+export function patternRule(pattern: string, message: string, ...examples: string[]): TextRule {
+  const regex = new RegExp(`^(?:${pattern})$`)
+  return (text) => (regex.test(text) ? [] : [mismatch(message, pattern, ...examples)])
+}
+
+/** The messages whose condition holds. */
+export function messagesIf(...rows: (readonly [boolean, string])[]): string[] {
+  return rows.filter(([holds]) => holds).map(([, message]) => message)
+}
+
+const configKeyCharacters = patternRule(
+  '[-._a-zA-Z0-9]+',
+  "a valid config key must consist of alphanumeric characters, '-', '_' or '.'",
+  'key.name',
+  'KEY_NAME',
+  'key-name',
+)
+
+/** A key of a ConfigMap or Secret, which may become a file name. */
+export function configKeyErrors(key: string): string[] {
+  const isDots = key === '.' || key === '..'
+  return [
+    ...messagesIf([utf8Length(key) > 253, 'must be no more than 253 characters']),
+    ...configKeyCharacters(key),
+    ...messagesIf(
+      [isDots, `must not be '${key}'`],
+      [!isDots && key.startsWith('..'), "must not start with '..'"],
+    ),
+  ]
+}
+
+export function portNameErrors(name: string): string[] {
+  return messagesIf(
+    [utf8Length(name) > 15, 'must be no more than 15 characters'],
+    [
+      !/^[-a-z0-9]+$/.test(name),
+      'must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)',
+    ],
+    [!/[a-z]/.test(name), 'must contain at least one letter (a-z)'],
+    [name.includes('--'), 'must not contain consecutive hyphens'],
+    [/^-|-$/.test(name), 'must not begin or end with a hyphen'],
+  )
+}
+
+export const MAX_PORT = 65_535
+export const MAX_INT32 = 2 ** 31 - 1
+export const PROTOCOLS = ['SCTP', 'TCP', 'UDP']
+
+/** A port by number or by name. */
+export function checkPort(port: ObjectField): void {
+  if (typeof port.value === 'string') port.satisfies(portNameErrors)
+  else port.between(1, MAX_PORT)
+}
+
+/** Older fields still take leading zeros and IPv4-mapped addresses, which CEL's parser does not. */
+export function isIp(text: string): boolean {
+  return parseIp(text.replace(/\b0+(?=\d)/g, '').replace(/ffff/gi, 'fffe')) instanceof Ip
+}
+
+export function isCidr(text: string): boolean {
+  const [, address = '', bits] = /^([^/]+)\/(\d+)$/.exec(text) ?? []
+  return isIp(address) && Number(bits) <= (address.includes(':') ? 128 : 32)
+}
+
+export function ipErrors(text: string): string[] {
+  return isIp(text) ? [] : ['must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)']
+}
+
+export function cidrErrors(text: string): string[] {
+  return isCidr(text) ? [] : ['must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)']
+}
+
+export function backstepErrors(path: string): string[] {
+  return messagesIf([path.split('/').includes('..'), "must not contain '..'"])
+}
+
+/** A path that stays inside its volume. */
+export function relativePathErrors(path: string): string[] {
+  return [...messagesIf([path.startsWith('/'), 'must be a relative path']), ...backstepErrors(path)]
+}
+
+const percentErrors = patternRule(
+  '[0-9]+%',
+  "a valid percent string must be a numeric string followed by an ending '%'",
+  '1%',
+  '93%',
+)
+
+export function checkCountOrPercent(field: ObjectField): void {
+  if (typeof field.value === 'string') field.satisfies(percentErrors)
+  else field.nonNegative()
+}
+
+/** The number in `3` or `25%`; zero for any other text. */
+export function countOrPercent(field: ObjectField): number {
+  return field.number || Number(/^(\d+)%?$/.exec(field.text)?.[1] ?? 0)
+}
+
+export function checkAtMostAll(field: ObjectField): void {
+  if (field.text.endsWith('%') && countOrPercent(field) > 100)
+    field.invalid('must not be greater than 100%')
+}
+
+/** The check of each member of a struct, in the API server's order. */
+export type MemberChecks = Readonly<Record<string, (member: ObjectField) => unknown>>
+
+/** Checks the members that are set, and counts them. */
+export function checkMembers(holder: ObjectField, checks: MemberChecks): number {
+  const { keys } = holder
+  const names = Object.keys(checks).filter((name) => keys.includes(name))
+  for (const name of names) checks[name]?.(holder.at(name))
+  return names.length
+}
+
+/** A struct of which exactly one member is set: a `volume` or a `handler`. */
+export function checkUnion(holder: ObjectField, checks: MemberChecks, noun: string): void {
+  const { keys } = holder
+  const [first, ...others] = Object.keys(checks).filter((name) => keys.includes(name))
+  if (first === undefined) holder.missing(`must specify a ${noun} type`)
+  else checks[first]?.(holder.at(first))
+  for (const name of others) holder.at(name).forbidden(`may not specify more than 1 ${noun} type`)
+}

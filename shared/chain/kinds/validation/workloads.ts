@@ -1,0 +1,162 @@
+import { nameOf, objectAt, objectsAt, stringAt } from '../../fields.ts'
+import { copiedFrom } from '../strategy/edit.ts'
+import { checkClaimSpec } from './claim.ts'
+import { differences } from './differences.ts'
+import type { KindCheck, ObjectField } from './field.ts'
+import { dnsLabelErrors } from './names.ts'
+import { checkTemplate } from './pod/spec.ts'
+import {
+  checkDaemonSetStrategy,
+  checkDeploymentStrategy,
+  checkStatefulSetStrategy,
+} from './rollout.ts'
+import { checkSelector, checkSelects, shownSelector } from './selector.ts'
+
+export const checkDeployment: KindCheck = (object, old, { cluster }) => {
+  const spec = object.at('spec')
+  spec.at('replicas').nonNegative()
+  if (checkOwnSelector(spec, 'deployment')) checkReplicated(spec, 'ReplicaSet', cluster.minor)
+  checkDeploymentStrategy(spec.at('strategy'))
+  for (const name of ['minReadySeconds', 'revisionHistoryLimit', 'progressDeadlineSeconds'])
+    spec.at(name).nonNegative()
+  const deadline = spec.at('progressDeadlineSeconds')
+  if (deadline.number <= spec.at('minReadySeconds').number)
+    deadline.invalid('must be greater than minReadySeconds')
+  checkSelectorKept(spec, old)
+}
+
+export const checkReplicaSet: KindCheck = (object, old, { cluster }) => {
+  const spec = object.at('spec')
+  for (const name of ['replicas', 'minReadySeconds']) spec.at(name).nonNegative()
+  if (checkOwnSelector(spec, 'deployment')) checkReplicated(spec, 'ReplicaSet', cluster.minor)
+  checkSelectorKept(spec, old)
+}
+
+export const checkReplicationController: KindCheck = (object, _, { cluster }) => {
+  const spec = object.at('spec')
+  spec.at('minReadySeconds').nonNegative()
+  spec.requireAll('selector')
+  spec.at('replicas').nonNegative()
+  if (!spec.at('template').require()) return
+  const selector = { matchLabels: objectAt(spec.value, 'selector') }
+  checkReplicated(
+    spec.holding({ ...objectAt(spec.value), selector }),
+    'ReplicationController',
+    cluster.minor,
+  )
+}
+
+export const checkDaemonSet: KindCheck = (object, old, { cluster }) => {
+  const spec = object.at('spec')
+  const selector = spec.at('selector')
+  if (spec.passes(() => checkSelector(selector))) checkSelects(spec)
+  if (!selector.isFilled) selector.ifSet?.invalid('empty selector is invalid for daemonset')
+  checkTemplate(spec.at('template'), cluster.minor)
+  checkRunsForever(spec, 'DaemonSet')
+  spec.at('minReadySeconds').nonNegative()
+  checkDaemonSetStrategy(spec.at('updateStrategy'))
+  spec.at('revisionHistoryLimit').nonNegative()
+  checkSelectorKept(spec, old)
+}
+
+const MUTABLE_IN_SET = [
+  'replicas',
+  'ordinals',
+  'template',
+  'updateStrategy',
+  'revisionHistoryLimit',
+  'persistentVolumeClaimRetentionPolicy',
+]
+/** Earlier versions leave the template of a StatefulSet to the validation of its Pods. */
+const SET_TEMPLATE_SINCE = 34
+
+export const checkStatefulSet: KindCheck = (object, old, { cluster }) => {
+  const spec = object.at('spec')
+  const policy = spec.at('podManagementPolicy')
+  const isStrict = cluster.minor >= SET_TEMPLATE_SINCE
+  if (!['OrderedReady', 'Parallel'].includes(policy.text))
+    policy.invalid("must be 'OrderedReady' or 'Parallel'")
+  checkStatefulSetStrategy(spec.at('updateStrategy'))
+  for (const name of ['whenDeleted', 'whenScaled'])
+    spec.at('persistentVolumeClaimRetentionPolicy').at(name).ifSet?.oneOf('Retain', 'Delete')
+  if (isStrict && !old.isSet)
+    for (const claim of spec.at('volumeClaimTemplates').items) checkClaimSpec(claim.at('spec'))
+  for (const count of [
+    spec.at('replicas'),
+    spec.at('minReadySeconds'),
+    spec.at('ordinals').at('start'),
+  ])
+    count.nonNegative()
+  if (isStrict && !old.isSet) spec.at('serviceName').ifFilled?.satisfies(dnsLabelErrors)
+  if (checkOwnSelector(spec, 'statefulset')) {
+    checkSelects(spec)
+    // A set that was stored with an invalid template can still be updated.
+    const wasValid =
+      !old.isSet || old.passes(() => checkTemplate(withClaimVolumes(old.at('spec')), cluster.minor))
+    if (isStrict && wasValid) checkTemplate(withClaimVolumes(spec), cluster.minor)
+  }
+  checkRunsForever(spec, 'StatefulSet')
+  if (old.isSet) checkSetUpdate(spec, old)
+}
+
+function checkSetUpdate(spec: ObjectField, old: ObjectField): void {
+  const before = objectAt(old.value, 'spec')
+  if (
+    !differences(
+      before,
+      copiedFrom(before, objectAt(spec.value), ...MUTABLE_IN_SET, 'minReadySeconds'),
+    )
+  )
+    return
+  const names = MUTABLE_IN_SET.map((name) => `'${name}'`).join(', ')
+  spec.forbidden(
+    `updates to statefulset spec for fields other than ${names} and 'minReadySeconds' are forbidden`,
+  )
+}
+
+/** The template as the controller completes it: with a volume for each claim, and its own host names. */
+function withClaimVolumes(spec: ObjectField): ObjectField {
+  const template = spec.at('template')
+  const names = new Set(objectsAt(spec.value, 'volumeClaimTemplates').map(nameOf))
+  const volumes = [
+    ...[...names].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+    ...objectsAt(template.value, 'spec', 'volumes').filter(
+      (volume) => !names.has(stringAt(volume, 'name')),
+    ),
+  ]
+  const podSpec = { ...objectAt(template.value, 'spec'), volumes, hostname: '', subdomain: '' }
+  return template.holding({ ...objectAt(template.value), spec: podSpec })
+}
+
+/** False if the selector cannot be used, in which case the template is not looked at. */
+function checkOwnSelector(spec: ObjectField, owner: 'deployment' | 'statefulset'): boolean {
+  const selector = spec.at('selector')
+  if (!selector.isSet) selector.missing()
+  else if (!selector.isFilled) selector.invalid(`empty selector is invalid for ${owner}`)
+  const isUsable = selector.passes(() => checkSelector(selector))
+  if (!isUsable)
+    selector.invalid(
+      owner === 'deployment' ? 'invalid label selector' : '',
+      shownSelector(selector),
+    )
+  return isUsable
+}
+
+function checkReplicated(spec: ObjectField, kind: string, minor: number): void {
+  checkSelects(spec)
+  checkTemplate(spec.at('template'), minor)
+  checkRunsForever(spec, kind)
+}
+
+function checkRunsForever(spec: ObjectField, kind: string): void {
+  const pod = spec.at('template').at('spec')
+  pod.at('restartPolicy').oneOf('Always')
+  pod
+    .at('activeDeadlineSeconds')
+    .ifSet?.forbidden(`activeDeadlineSeconds in ${kind} is not Supported`)
+}
+
+function checkSelectorKept(spec: ObjectField, old: ObjectField): void {
+  const selector = spec.at('selector')
+  if (old.isSet) selector.immutable(old.at('spec').at('selector'), shownSelector(selector))
+}
