@@ -154,12 +154,12 @@ const FORMATS: readonly [string, number, Validate][] = [
   ['datetime', 72, plain(isDateTime, 'invalid datetime')],
 ]
 
-const BY_NAME = new Map(
+export const NAMED_FORMATS = new Map(
   FORMATS.map(([name, size, validate]) => [name, new NamedFormat(name, size, validate)]),
 )
 
 function named(name: string): Optional {
-  const known = BY_NAME.get(name)
+  const known = NAMED_FORMATS.get(name)
   return known === undefined ? NONE : new Optional(known)
 }
 
@@ -175,7 +175,7 @@ export const namedFormats: Library = {
   'format-named': overload('format.named', [string], named),
   'format-validate': overload('validate', [format, string], validate),
   ...Object.fromEntries(
-    Array.from(BY_NAME, ([name, value]) => [
+    Array.from(NAMED_FORMATS, ([name, value]) => [
       `format.${name}`,
       overload(`format.${name}`, [], () => value),
     ]),

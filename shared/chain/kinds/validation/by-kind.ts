@@ -1,4 +1,5 @@
 import { checkClaim } from './claim.ts'
+import { checkDefinition } from './custom/definition.ts'
 import { checkConfigMap, checkSecret } from './data.ts'
 import type { KindCheck } from './field.ts'
 import { checkIngress } from './ingress.ts'
@@ -53,6 +54,7 @@ export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   'clusterrolebindings.rbac.authorization.k8s.io': checkRoleBinding,
   'clusterroles.rbac.authorization.k8s.io': checkRole,
   'cronjobs.batch': checkCronJob,
+  'customresourcedefinitions.apiextensions.k8s.io': checkDefinition,
   'daemonsets.apps': checkDaemonSet,
   'deployments.apps': checkDeployment,
   'ingresses.networking.k8s.io': checkIngress,

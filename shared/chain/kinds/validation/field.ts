@@ -128,6 +128,11 @@ export class ObjectField {
     this.errors.push({ path: this.path || '<nil>', type, ...value, ...(detail && { detail }) })
   }
 
+  /** Adds errors that were collected apart. */
+  adopt(errors: readonly FieldError[]): void {
+    this.errors.push(...errors.slice(0, MAX_FIELD_ERRORS - this.errors.length))
+  }
+
   missing(detail?: string): void {
     this.report('Required value', detail)
   }

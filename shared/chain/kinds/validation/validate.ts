@@ -2,6 +2,7 @@ import type { ServedResource } from '../../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../../context.ts'
 import { type FieldError, resourceText } from '../../status.ts'
 import { KIND_CHECKS } from './by-kind.ts'
+import { customCheck } from './custom/resource.ts'
 import { type KindCheck, ObjectField } from './field.ts'
 import { checkMetadata } from './metadata.ts'
 import { warningsAbout } from './warnings.ts'
@@ -27,5 +28,6 @@ export function validateObject(request: RequestAttributes, context: ChainContext
 function checkOf(resource: ServedResource): KindCheck | undefined {
   const { gvr, subresource } = resource
   if (subresource === 'scale') return (scale) => scale.at('spec').at('replicas').nonNegative()
+  if (resource.kind.custom) return customCheck(resource)
   return KIND_CHECKS[resourceText(gvr) + (subresource && `/${subresource}`)]
 }

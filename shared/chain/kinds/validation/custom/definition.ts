@@ -1,0 +1,91 @@
+import { dns1035Label } from '../../../../cel/library/named-formats.ts'
+import type { KindCheck, ObjectField } from '../field.ts'
+import { dnsSubdomainErrors } from '../names.ts'
+import { checkDefinedSchema } from './structure.ts'
+
+const APPROVAL = 'api-approved.kubernetes.io'
+
+/** The names, versions and schemas of a CustomResourceDefinition. */
+export const checkDefinition: KindCheck = (definition, old, { cluster }) => {
+  const [metadata, spec] = [definition.at('metadata'), definition.at('spec')]
+  const [group, names] = [spec.at('group'), spec.at('names')]
+  if (!old.isSet && metadata.at('name').text !== `${names.at('plural').text}.${group.text}`) {
+    metadata.at('name').ifFilled?.invalid('must be spec.names.plural+"."+spec.group')
+  }
+  const isDomain = group.passes(() => group.require()?.satisfies(dnsSubdomainErrors))
+  if (isDomain && !group.text.includes('.'))
+    group.invalid('should be a domain with at least one dot')
+  spec.at('scope').require()?.oneOf('Cluster', 'Namespaced')
+  checkVersions(spec.at('versions'))
+  checkNames(names)
+  if (old.isSet) checkUpdate(definition, old)
+  for (const schema of schemasOf(spec)) checkDefinedSchema(schema, cluster.minor)
+  if (!old.isSet && /(^|\.)(k8s|kubernetes)\.io$/.test(group.text)) {
+    metadata
+      .at('annotations')
+      .key(APPROVAL)
+      .require(
+        `protected groups must have approval annotation "${APPROVAL}", see https://github.com/kubernetes/enhancements/pull/1111`,
+      )
+  }
+}
+
+/** The API server prints whole versions in its internal form; their names stand for them here. */
+function checkVersions(versions: ObjectField): void {
+  const { items } = versions
+  const names = items.map((version) => version.at('name').text)
+  for (const version of items) {
+    const schema = version.at('schema').at('openAPIV3Schema')
+    if (!schema.isSet) schema.missing()
+  }
+  for (const version of items) version.at('name').satisfies(dns1035Label)
+  if (new Set(names).size < names.length)
+    versions.invalid('must contain unique version names', names)
+  if (items.filter((version) => version.at('storage').isFilled).length !== 1) {
+    versions.invalid('must have exactly one version marked as storage version', names)
+  }
+}
+
+function checkNames(names: ObjectField): void {
+  names.requireAll('plural', 'singular', 'kind', 'listKind')
+  for (const name of ['plural', 'singular']) names.at(name).ifFilled?.satisfies(dns1035Label)
+  for (const name of ['kind', 'listKind']) names.at(name).ifFilled?.satisfies(kindErrors)
+  for (const name of names.at('shortNames').items) name.satisfies(dns1035Label)
+  if (names.at('listKind').equals(names.at('kind')))
+    names.at('listKind').ifFilled?.invalid('kind and listKind may not be the same')
+  for (const name of names.at('categories').items) name.satisfies(dns1035Label)
+}
+
+function kindErrors(kind: string): string[] {
+  return dns1035Label(kind.toLowerCase()).map(
+    (error) => `may have mixed case, but should otherwise match: ${error}`,
+  )
+}
+
+/** A schema that all versions share is reported at `spec.validation`, where v1beta1 had it. */
+function schemasOf(spec: ObjectField): ObjectField[] {
+  const schemas = spec
+    .at('versions')
+    .items.map((version) => version.at('schema').at('openAPIV3Schema'))
+  const [first] = schemas
+  const isShared = first !== undefined && schemas.every((schema) => schema.equals(first))
+  return (isShared ? [first.movedTo('spec.validation.openAPIV3Schema')] : schemas).filter(
+    ({ isSet }) => isSet,
+  )
+}
+
+function checkUpdate(definition: ObjectField, old: ObjectField): void {
+  const [spec, before] = [definition.at('spec'), old.at('spec')]
+  spec.at('scope').immutable(before.at('scope'))
+  spec.at('names').at('kind').immutable(before.at('names').at('kind'))
+  spec.at('group').immutable(before.at('group'))
+  spec.at('names').at('plural').immutable(before.at('names').at('plural'))
+  const served = spec.at('versions').column('name')
+  for (const stored of definition.at('status').at('storedVersions').items) {
+    const name = stored.text
+    if (served.has(name)) continue
+    stored.invalid(
+      `missing from spec.versions; ${name} was previously a storage version, and must remain in spec.versions until a storage migration ensures no data remains persisted in ${name} and removes ${name} from status.storedVersions`,
+    )
+  }
+}

@@ -1,0 +1,107 @@
+import { isJsonObject, type JsonObject } from '../../../../json.ts'
+import type { ServedResource } from '../../../catalog.ts'
+import { objectAt, stringAt } from '../../../fields.ts'
+import type { FieldError } from '../../../status.ts'
+import { valueAt } from '../../strategy/edit.ts'
+import { type KindCheck, ObjectField } from '../field.ts'
+import { checkObjectMeta, pathSegmentErrors } from '../metadata.ts'
+import {
+  childNodes,
+  EMBEDDED,
+  identityOf,
+  itemKey,
+  LIST_TYPE,
+  RULES,
+  type SchemaNode,
+  visitNodes,
+} from './node.ts'
+import { checkOpenApi, WRONG_TYPE } from './openapi.ts'
+import { RuleRun } from './rules.ts'
+
+const UNCHECKED =
+  'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation'
+
+/** The checks of a custom resource, or of its status. */
+export function customCheck({ kind, subresource }: ServedResource): KindCheck {
+  const { group, version, kind: name } = kind.gvk
+  const schema = objectAt(kind.custom?.version, 'schema', 'openAPIV3Schema')
+  return (object, old, context) => {
+    const wrong = Object.entries({ kind: name, apiVersion: `${group}/${version}` }).filter(
+      ([key, text]) => object.at(key).text !== text,
+    )
+    for (const [key, text] of wrong) object.at(key).invalid(`must be ${text}`, object.at(key).text)
+    if (wrong.length > 0) return
+    const root = { field: object, schema, old: old.value ?? undefined }
+    if (subresource === 'status') checkStatus(root)
+    else checkOpenApi(root)
+    checkReplicas(object, objectAt(kind.custom?.version, 'subresources', 'scale'))
+    visitNodes(root, checkEmbedded)
+    // One duplicate in the stored object excuses all.
+    if (old.passes(() => visitNodes({ field: old, schema }, checkDistinct)))
+      visitNodes(root, checkDistinct)
+    if (!object.errors.some(isBlocking)) new RuleRun(context).check(root)
+    else if (hasRules(schema)) object.invalid(UNCHECKED, null)
+  }
+}
+
+/** The status is validated as a document of its own, so that messages name its fields without it. */
+function checkStatus(root: SchemaNode): void {
+  const status = childNodes(root).find(({ field }) => field.path === 'status')
+  if (status === undefined) return
+  const field = new ObjectField(status.field.value)
+  checkOpenApi({ ...status, field })
+  root.field.adopt(
+    field.errors.map((error) => ({
+      ...error,
+      path: error.path === '<nil>' ? 'status' : `status.${error.path}`,
+    })),
+  )
+}
+
+/** Rules count on types and sizes, and do not run where those are wrong. */
+function isBlocking({ type, detail = '' }: FieldError): boolean {
+  return (
+    ['Required value', 'Unsupported value', 'Too long', 'Too many'].includes(type) ||
+    detail.includes(WRONG_TYPE)
+  )
+}
+
+function hasRules(schema: JsonObject): boolean {
+  const children = [
+    schema.items,
+    schema.additionalProperties,
+    ...Object.values(objectAt(schema, 'properties')),
+  ]
+  return RULES in schema || children.filter(isJsonObject).some(hasRules)
+}
+
+function checkReplicas(object: ObjectField, scale: JsonObject): void {
+  for (const path of [stringAt(scale, 'specReplicasPath'), stringAt(scale, 'statusReplicasPath')]) {
+    const replicas = object.movedTo(path).holding(valueAt(objectAt(object.value), path.slice(1)))
+    if (path && replicas.number < 0) replicas.invalid('should be a non-negative integer')
+  }
+}
+
+function checkEmbedded({ field, schema }: SchemaNode): void {
+  if (!schema[EMBEDDED] || !isJsonObject(field.value)) return
+  for (const member of [field.at('apiVersion'), field.at('kind')]) {
+    if (!member.isSet) member.missing('must not be empty')
+    else if (member.value === '') member.invalid('must not be empty')
+  }
+  // An embedded object needs no name.
+  checkObjectMeta(
+    field.at('metadata').holding({ name: 'any', ...objectAt(field.value, 'metadata') }),
+    pathSegmentErrors,
+  )
+}
+
+function checkDistinct({ field, schema }: SchemaNode): void {
+  if (schema[LIST_TYPE] !== 'set' && schema[LIST_TYPE] !== 'map') return
+  const counts = new Map<string, number>()
+  for (const item of field.items) {
+    const key = itemKey(item.value, schema)
+    const earlier = counts.get(key) ?? 0
+    if (earlier === 1) item.duplicate(identityOf(item.value, schema))
+    counts.set(key, earlier + 1)
+  }
+}
