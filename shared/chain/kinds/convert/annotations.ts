@@ -8,8 +8,9 @@ export function withAnnotations(
   object: JsonObject,
   changes: Readonly<Record<string, string | undefined>>,
 ): JsonObject {
-  const annotations = withFields(objectAt(object, 'metadata', 'annotations'), changes)
-  return withMetadata(object, { annotations })
+  const old = objectAt(object, 'metadata', 'annotations')
+  if (Object.keys(changes).every((key) => old[key] === changes[key])) return object
+  return withMetadata(object, { annotations: withFields(old, changes) })
 }
 
 /** The JSON in an annotation, decoded. Undefined if it is malformed, which the API server ignores. */

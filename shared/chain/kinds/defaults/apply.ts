@@ -42,11 +42,11 @@ function filled(
   defaults: JsonObject,
   fields: ReadonlyMap<string, GoField>,
 ): JsonObject {
-  const result = { ...struct }
+  const unset: JsonObject = {}
   for (const [name, value] of Object.entries(defaults)) {
     const field = fields.get(name)
     if (field === undefined) throw new TypeError(`a default names the unknown field ${name}`)
-    if (isEmpty(field, struct[name] ?? null)) result[name] = value
+    if (isEmpty(field, struct[name] ?? null)) unset[name] = value
   }
-  return result
+  return Object.keys(unset).length === 0 ? struct : { ...struct, ...unset }
 }

@@ -67,15 +67,18 @@ class Decoder {
     const fields = struct.fields()
     // Errors come in the order of the input, members in the order of the struct.
     const values = new Array<JsonValue | undefined>(fields.size)
-    for (const [key, value] of Object.entries(object)) {
+    for (const key of Object.keys(object)) {
+      const value = object[key] ?? null
       const field = fields.get(key)
       if (field === undefined) this.#unknown(key)
       else if (value !== null) values[field.index] = this.#at({ key, struct }, field.type, value)
     }
     const result: JsonObject = {}
     for (const field of fields.values()) {
-      const value = values[field.index] ?? (field.isPointer ? null : this.read(field.type, null))
-      if (!(field.omitsEmpty && isEmpty(field, value))) result[field.name] = value
+      const given = values[field.index]
+      if (given === undefined && field.mayBeAbsent) continue
+      const value = given ?? (field.isPointer ? null : this.read(field.type, null))
+      if (!(field.mayBeAbsent && isEmpty(field, value))) result[field.name] = value
     }
     return result
   }
@@ -132,11 +135,11 @@ class Decoder {
   }
 }
 
-/** Empty as omitempty means it: a struct never is, and a pointer only if it is nil. */
-export function isEmpty({ type, isPointer }: GoField, value: JsonValue): boolean {
-  if (isPointer) return value === null
-  if (type.form === 'leaf') return !value && !leafOf(type.base).isStruct
-  return type.form !== 'struct' && (value === null || Object.keys(value).length === 0)
+/** True for a zero value. A pointer to one is not empty. */
+export function isEmpty({ isPointer }: GoField, value: JsonValue): boolean {
+  if (isPointer || value === null) return value === null
+  if (typeof value !== 'object') return !value
+  return (Array.isArray(value) ? value : Object.keys(value)).length === 0
 }
 
 function pathOf(steps: readonly Step[]): string {

@@ -52,8 +52,8 @@ function memberEntry(field: GoField): [string, TypeSchema] {
 }
 
 /** OpenAPI gives the zero value of a required scalar as its default, and list keys fall back on it. */
-function impliedDefault({ type, isPointer, omitsEmpty }: GoField): TypeSchema['default'] {
-  if (type.form !== 'leaf' || isPointer || omitsEmpty) return undefined
+function impliedDefault({ type, isPointer, mayBeAbsent }: GoField): TypeSchema['default'] {
+  if (type.form !== 'leaf' || isPointer || mayBeAbsent) return undefined
   const leaf = leafOf(type.base)
   return leaf.isStruct ? undefined : (leaf.zero ?? undefined)
 }

@@ -21,10 +21,13 @@ const LAYOUTS: Readonly<Record<0 | 6, readonly Piece[]>> = {
   0: [...DATE_AND_CLOCK, ['', /^([.,]\d+)?/], ZONE],
   6: [...DATE_AND_CLOCK, ['.000000', /^[.,]\d{6}/], ZONE],
 }
+/** Most times are canonical, and valid whatever the month. */
+const PLAIN_TIME = /^2\d{3}-(0[1-9]|1[0-2])-(0[1-9]|1\d|2[0-8])T([01]\d|2[0-3])(:[0-5]\d){2}Z$/
 const ZERO_TIME = /^0001-01-01T00:00:00(\.0+)?Z$/
 
 /** A Time or MicroTime in UTC; null for Go's zero time. Throws `DecodeError`. */
 export function canonicalTime(text: string, fractionDigits: 0 | 6): string | null {
+  if (fractionDigits === 0 && PLAIN_TIME.test(text)) return text
   const pieces = split(text, LAYOUTS[fractionDigits])
   const [year, , month, , day, , hour = '', , minute, , second, fraction = '', zone] = pieces
   const date = `${year}-${month}-${day}`

@@ -1,4 +1,5 @@
 import { type JsonValue, parseJson } from '../../../json.ts'
+import { leafOf } from './leaves.ts'
 
 /**
  * A Go type of the API. `name` is `core/v1.Pod`, `[]core/v1.Volume` or `string`. A leaf is a basic
@@ -18,7 +19,8 @@ export interface GoField {
   index: number
   type: GoType
   isPointer: boolean
-  omitsEmpty: boolean
+  /** Left out when it is empty: it has omitempty and is not a struct, on which that has no effect. */
+  mayBeAbsent: boolean
   default: JsonValue | undefined
   /** List or map type (`as`), list map `keys`, `patch` strategy and merge key (`by`). */
   marks: Readonly<Record<string, string>>
@@ -72,14 +74,17 @@ function undeclared(name: string, lookup: TypeLookup): GoType {
 
 function fieldEntry(word: string, index: number, lookup: TypeLookup): [string, GoField] {
   const [declaration = '', ...pairs] = word.split(';')
-  const [label = '', type = ''] = declaration.split(':')
+  const [label = '', written = ''] = declaration.split(':')
   const marks: GoField['marks'] = Object.fromEntries(pairs.map((pair) => pair.split('=')))
+  const type = lookup(written.replace('*', ''))
+  const isPointer = written.startsWith('*')
+  const isStruct = type.form === 'leaf' ? leafOf(type.base).isStruct : type.form === 'struct'
   const field = {
     name: label.replace('?', ''),
     index,
-    type: lookup(type.replace('*', '')),
-    isPointer: type.startsWith('*'),
-    omitsEmpty: label.endsWith('?'),
+    type,
+    isPointer,
+    mayBeAbsent: label.endsWith('?') && (isPointer || !isStruct),
     default: marks.default === undefined ? undefined : parseJson(marks.default),
     marks,
   }
