@@ -64,13 +64,14 @@ export function convertedBack(
   sent: ServedKind,
   requested: ServedKind,
   catalog: Catalog,
+  staysVersioned = false,
 ): JsonObject {
   if (sent.custom) {
     return { ...sent.withDefaults(patched), apiVersion: typeMetaOf(requested.gvk).apiVersion }
   }
   const kind = kindNamedBy(patched, sent, catalog)
   if (kind.gvk.kind === sent.gvk.kind) {
-    return catalog.convert(kind.withDefaults(patched), kind, requested)
+    return catalog.convert(kind.withDefaults(patched, { staysVersioned }), kind, requested)
   }
   const internal = `${requested.gvk.group.split('.')[0] || 'core'}.${requested.gvk.kind}`
   const message = `converting (${kind.gvk.version}.${kind.gvk.kind}) to (${internal}): unknown conversion`

@@ -42,7 +42,10 @@ export function mutate(
     const error = conversionError(input, cluster)
     return error
       ? { error }
-      : { ...patched, object: input.matched.kind.withDefaults(patched.object) }
+      : {
+          ...patched,
+          object: input.matched.kind.withDefaults(patched.object, { staysVersioned: true }),
+        }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     return {

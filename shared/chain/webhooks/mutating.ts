@@ -46,7 +46,13 @@ export class MutatingWebhooks {
       request = { ...request, object }
       onChange(object)
     }
-    this.reinvocation.leave(request.object)
+    let { object } = request
+    if (object !== null && object !== first.object) {
+      // Only now does the API server convert the patched object to its internal version.
+      object = request.resource.kind.withDefaults(object)
+      onChange(object)
+    }
+    this.reinvocation.leave(object)
   }
 
   async #invoke(invocation: HookInvocation, index: number, request: RequestAttributes) {
@@ -96,7 +102,8 @@ export class MutatingWebhooks {
       this.hasFractionalTime = false
       const logged = { patch: operations.map(withSortedKeys), patchType: 'JSONPatch' }
       this.#context.annotate(`patch.${key}`, annotation(hook, logged))
-      const object = convertedBack(patched, matched.kind, request.resource.kind, catalog)
+      const { kind } = request.resource
+      const object = convertedBack(patched, matched.kind, kind, catalog, matched.kind === kind)
       const changes = changesBetween(request.object, object)
       const reason = patchReason(changes.length > 0, isDifferent, isMutated)
       return {
