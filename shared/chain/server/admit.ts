@@ -1,4 +1,5 @@
 import { DecodeError } from '../catalog.ts'
+import { deprecationOf } from '../kinds/deprecation.ts'
 import { badRequest, notFound, StatusError } from '../status.ts'
 import type { ChainRequest, ChainResult } from '../types.ts'
 import { readBody } from './body.ts'
@@ -27,6 +28,8 @@ export async function admitRequest(
 
 /** Returns the HTTP status. */
 async function handle(routed: RoutedRequest): Promise<number> {
+  const deprecation = deprecationOf(routed.parent.kind, routed.run.cluster.minor)
+  if (deprecation) routed.run.warn(deprecation)
   const { operation } = routed.request
   const isCollection = operation === 'DELETE' && routed.name === ''
   if (operation !== 'CONNECT' && !isCollection) routed.run.limitToOneWrite()
