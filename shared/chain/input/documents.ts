@@ -2,7 +2,7 @@ import { Lexer } from 'yaml'
 import { AdmissionError } from '../../errors.ts'
 import { type JsonValue, parseJson } from '../../json.ts'
 import { MAX_YAML_VALUES } from '../../limits/documents.ts'
-import { MAX_INPUT_BYTES, MAX_INPUT_TOKENS } from '../../limits/inputs.ts'
+import { MAX_INPUT_BYTES, MAX_INPUT_TOKENS, PUNCTUATION_TOKENS } from '../../limits/inputs.ts'
 import type { Place } from '../../policy/document/places.ts'
 import { readExactDocuments, type SourceDocument } from '../../policy/document/read.ts'
 import type { InputFault } from '../source.ts'
@@ -34,10 +34,13 @@ export function readInputDocuments(
 }
 
 function hasTooManyTokens(text: string): boolean {
-  // A character makes two tokens at most, so short texts need no counting.
-  if (2 * text.length < MAX_INPUT_TOKENS) return false
+  // A character counts for a few tokens at most, so short texts need no counting.
+  if (PUNCTUATION_TOKENS * text.length < MAX_INPUT_TOKENS) return false
   let tokens = 0
-  for (const _ of new Lexer().lex(text)) if (++tokens > MAX_INPUT_TOKENS) return true
+  for (const token of new Lexer().lex(text)) {
+    tokens += /^[,[\]{}]$/.test(token) ? PUNCTUATION_TOKENS : 1
+    if (tokens > MAX_INPUT_TOKENS) return true
+  }
   return false
 }
 

@@ -51,6 +51,7 @@ describe('reading objects', () => {
     ['an item without a kind', 'kind: List\nitems:\n- apiVersion: v1', 3, ': kind not set'],
     ['a repeated key', `${yaml('a')}kind: Pod`, 5, 'occurs twice'],
     ['JSON that is cut off', '{\n"kind": "Pod"', 2, 'must end with a }'],
+    ['a flood of commas', `[${','.repeat(510_000)}]`, 1, 'too much for one file'],
     ['an alias of itself', 'a: &a [*a]', 1, 'aliases'],
   ])('refuses %s at its line', (_, text, line, message) => {
     expect(readObjects('f', text)).toMatchObject({
