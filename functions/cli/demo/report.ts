@@ -3,6 +3,7 @@ import type { Admission, WebhookCall } from '#functions/local/apiserver/server.t
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import type { Io } from '../common/io.ts'
+import { cut, wrap } from '../common/wrap.ts'
 import { imagesOf } from './pod.ts'
 import type { Act, Played } from './scenario.ts'
 
@@ -107,27 +108,6 @@ function labelled(
 
 function textWidth(layout: TextOptions): number {
   return Math.max(layout.columns, MIN_COLUMNS) - INDENT.length - LABEL_CHARS
-}
-
-/** The text in lines of at most `width`, broken at spaces; a longer word is broken where it has to be. */
-function wrap(text: string, width: number): string[] {
-  const lines: string[] = []
-  let line = ''
-  for (const word of text.split(/\s+/).flatMap((long) => long.match(chunks(width)) ?? [''])) {
-    if (line !== '' && line.length + 1 + word.length > width) {
-      lines.push(line)
-      line = word
-    } else line = line === '' ? word : `${line} ${word}`
-  }
-  return [...lines, line]
-}
-
-function chunks(width: number): RegExp {
-  return new RegExp(`.{1,${width}}`, 'gu')
-}
-
-function cut(text: string, width: number): string {
-  return text.length <= width ? text : `${text.slice(0, width - 1)}…`
 }
 
 function time(ms: number): string {
