@@ -1,10 +1,10 @@
 import { Document, visit } from 'yaml'
 
 /**
- * Characters that Kubernetes' YAML parser rejects or reads as line breaks, even inside quotes.
- * Lower control characters are already escaped by the `yaml` package.
+ * Characters that Kubernetes' YAML parser rejects or reads as line breaks, even inside quotes, and
+ * bidirectional overrides. Lower control characters are already escaped by the `yaml` package.
  */
-const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g
+const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069\ufeff\ufffe\uffff]/g
 
 /**
  * Serialises a value as YAML that Kubernetes reads back unchanged. Its parser follows YAML 1.1,
