@@ -11,6 +11,7 @@ import { doctorCommand } from './doctor/command.ts'
 import { initCommand } from './init/command.ts'
 import { lintCommand } from './lint/command.ts'
 import { reportCommand } from './report/command.ts'
+import { simulateCommand } from './simulate/command.ts'
 import { testCommand } from './test/command.ts'
 import { tokensCommand } from './tokens/command.ts'
 import { trustCommand } from './trust/command.ts'
@@ -28,6 +29,7 @@ const COMMANDS: readonly ((cli: Cli) => Command)[] = [
   webhooksCommand,
   lintCommand,
   testCommand,
+  simulateCommand,
   verifyCommand,
   celCommand,
   verifyBundleCommand,

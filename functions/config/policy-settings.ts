@@ -43,7 +43,7 @@ const SECTIONS = [
 ] as const
 
 /** Placeholders for the other required sections. */
-const STAND_IN = {
+export const STAND_IN = {
   endpoint: 'https://endpoint.invalid',
   outcomes: { key: { secrets: [{ id: 'none', env: 'NONE' }] } },
   clusters: [{ name: 'none', tokens: ['0'.repeat(64)] }],

@@ -22,6 +22,8 @@ export interface TestClientOptions {
   plainHttp: readonly string[]
   /** Make no network requests and load no credentials. */
   offline: boolean
+  /** Use the user's Docker logins even if there is a config. */
+  hasOwnLogins?: boolean
   now: () => number
 }
 
@@ -48,7 +50,7 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
     awsCredentials: async () =>
       (await import('#functions/platform/kms/aws.ts')).defaultAwsCredentials(),
   }
-  if (config !== undefined && !offline) {
+  if (config !== undefined && !offline && !options.hasOwnLogins) {
     const registries = {
       ...config.registries,
       plainHttp: [...config.registries.plainHttp, ...plainHttp],

@@ -196,13 +196,32 @@ function notesOn(
   ]
 }
 
+/** The webhook configurations that the command writes without any option, for another target. */
+export function defaultWebhooks(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  more: Pick<WebhookOptions, 'target' | 'minor'>,
+): Promise<GeneratedWebhooks> {
+  const { onMissing } = deployment.config.outcomes
+  const options = optionsFor({ flavour: 'url', safeSelectors: true }, cluster, {
+    ...more,
+    onMissing,
+  })
+  return generateWebhooks(policiesFor(deployment, cluster), options)
+}
+
 function policiesFor(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
   const { granted } = policiesOf(deployment, cluster, nodeHash)
   return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
 }
 
 function optionsFor(
-  { baseName, forceIgnore, safeSelectors, flavour }: SetupOptions,
+  {
+    baseName,
+    forceIgnore,
+    safeSelectors,
+    flavour,
+  }: Omit<SetupOptions, 'config' | 'cluster' | 'serverFolder'>,
   { name, webhooks = {}, timeouts }: ClusterConfig,
   more: Pick<WebhookOptions, 'target' | 'onMissing' | 'minor' | 'caBundle'>,
 ): WebhookOptions {

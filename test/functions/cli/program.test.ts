@@ -13,6 +13,7 @@ const COMMANDS = [
   'webhooks',
   'lint',
   'test',
+  'simulate',
   'verify',
   'cel',
   'verify-bundle',

@@ -1,0 +1,128 @@
+import { ALL_FLOWS } from '#functions/apps/all.ts'
+import { compose } from '#functions/apps/compose.ts'
+import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import { isThere } from '#functions/disk/write.ts'
+import { nodeHash } from '#functions/platform/hash-node.ts'
+import { missingVariables, type Platform } from '#functions/platform/ports.ts'
+import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
+import type { Answerer } from '#shared/chain/answerer.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import type { Io } from '../../common/io.ts'
+import { layoutFetch } from '../../test/layouts.ts'
+import { liveFor, NO_FETCH } from '../../test/live.ts'
+import { badInput } from '../faults.ts'
+import { ownRoute } from '../hooks.ts'
+import type { SimulateSession } from '../options.ts'
+import { type PhaseApps, startBundles } from './bundles.ts'
+import { LOCAL_SERVER, LOCAL_TOKEN, localDeployment, localVariables } from './local.ts'
+import { ClusterLookups } from './lookups.ts'
+import type { SimulatedProject } from './project.ts'
+
+interface OwnFunctions {
+  answer: Answerer
+  lookups: ClusterLookups
+  close(): void
+}
+
+interface FunctionPorts {
+  env: Io['env']
+  fetch: FetchPort
+}
+
+/** Starts Countersign's functions in this process, from source or from `--bundles`. */
+export async function startFunctions(
+  project: SimulatedProject,
+  session: SimulateSession,
+): Promise<OwnFunctions> {
+  const { bundles } = session.options
+  const deployment = await localDeployment(project.deployment, project.cluster)
+  const lookups = new ClusterLookups(capitalizedWords(deployment), session)
+  const outside = await outsideFetch(session)
+  const ports: FunctionPorts = {
+    env: { ...session.io.env, ...localVariables() },
+    fetch: async (url, init) =>
+      url.startsWith(`${LOCAL_SERVER}/`) ? lookups.answer(new URL(url)) : outside(url, init),
+  }
+  const apps = await (bundles === undefined
+    ? composed(deployment, project, ports, session)
+    : startBundles(bundles, deployment, ports))
+  const by = bundles === undefined ? 'in process' : 'bundle'
+  return { answer: answererOf(apps, project.cluster.name, by), lookups, close: apps.close }
+}
+
+/** Among them is every kind that a policy names. */
+function capitalizedWords(deployment: Deployment): string[] {
+  return [...new Set(formatDeployment(deployment).match(/\b[A-Z]\w+/g))]
+}
+
+async function outsideFetch({
+  options: { offline, registry },
+  notes,
+}: SimulateSession): Promise<FetchPort> {
+  const refused: FetchPort = (url, init) => {
+    notes.add(`--offline: ${new URL(url).host} was not asked, so image policies took it to be down`)
+    return NO_FETCH(url, init)
+  }
+  const network: FetchPort = offline ? refused : globalThis.fetch
+  if (registry === undefined) return network
+  if (!(await isThere(registry))) throw badInput(`--registry ${registry}: no such folder`)
+  return layoutFetch(registry, network)
+}
+
+async function composed(
+  deployment: Deployment,
+  { isConfigured }: SimulatedProject,
+  ports: FunctionPorts,
+  { options: { offline = false }, notes }: SimulateSession,
+): Promise<PhaseApps> {
+  const { config } = deployment
+  const missing = offline ? [] : missingVariables(config, ports.env)
+  if (missing.length > 0)
+    notes.add(`${missing.join(', ')} not set: registries are asked with your Docker logins`)
+  const hasOwnLogins = !isConfigured || missing.length > 0
+  const clients = await liveFor({
+    ...ports,
+    config,
+    offline,
+    hasOwnLogins,
+    plainHttp: [],
+    now: Date.now,
+  })
+  for (const note of clients.notes) notes.add(note)
+  const platform: Platform = {
+    ...ports,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+    trustingFetch: offline ? async () => ports.fetch : trustingFetch,
+  }
+  const app = compose(deployment, platform, ALL_FLOWS, async () => ({
+    createLive: () => clients.live,
+  }))
+  return { mutate: app, validate: app, close: () => undefined }
+}
+
+function answererOf(apps: PhaseApps, cluster: string, by: string): Answerer {
+  return async ({ url, phase, review = {} }) => {
+    const started = performance.now()
+    const path = `/v1/${cluster}/${LOCAL_TOKEN}${ownRoute(url)?.rest}`
+    const init = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: stringifyJson(review),
+    }
+    const response = await apps[phase].request(path, init, {})
+    const body = await response.text()
+    const headers = Object.fromEntries(response.headers)
+    return {
+      by,
+      type: 'response',
+      status: response.status,
+      headers,
+      body,
+      ms: performance.now() - started,
+    }
+  }
+}

@@ -1,0 +1,79 @@
+import { readPolicyFiles } from '#functions/config/policy-files.ts'
+import { stringAt } from '#shared/chain/fields.ts'
+import { identityOf } from '#shared/chain/input/cluster.ts'
+import { readObjects } from '#shared/chain/input/objects.ts'
+import type { InputObject } from '#shared/chain/source.ts'
+import type { Simulation } from '#shared/chain/types.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { badInput, refuseFaults } from '../faults.ts'
+import type { GivenObjects } from '../files.ts'
+import { placeText } from '../text/sheet.ts'
+
+/** True for an image policy or an exception. Our functions hold these, not the API server. */
+export function isImagePolicy({ object }: InputObject): boolean {
+  const kind = stringAt(object, 'kind')
+  return (
+    stringAt(object, 'apiVersion').startsWith(`${POLICY_GROUP}/`) &&
+    (isPolicyKind(kind) || kind === 'PolicyException')
+  )
+}
+
+/** Throws `CONFIG_INVALID` if nothing is left to submit. */
+export function withoutImagePolicies({ manifests, old, cluster }: GivenObjects): GivenObjects {
+  if (manifests.every(isImagePolicy))
+    throw badInput('-f has only image policies: add an object to try them on')
+  const others = (objects: InputObject[]) => objects.filter((each) => !isImagePolicy(each))
+  return { manifests: others(manifests), old: others(old), cluster: others(cluster) }
+}
+
+/**
+ * Compiles the given policies together with those of a folder, so that exceptions apply across
+ * both. Of two with one name, the one given last counts. Throws `CONFIG_INVALID`.
+ */
+export async function compileTogether(
+  folder: string | undefined,
+  given: readonly InputObject[],
+  options: LoadOptions,
+): Promise<readonly CompiledPolicy[]> {
+  const files = folder === undefined ? [] : await readPolicyFiles(folder)
+  const own = files
+    .flatMap(({ file, text }) => readObjects(file, text).objects)
+    .filter(isImagePolicy)
+  const byIdentity = new Map([...own, ...given].map((each) => [identityOf(each.object), each]))
+  const texts = [...byIdentity].map(([name, { object }]) => ({ name, text: stringifyJson(object) }))
+  const { policies, faults } = await loadPolicies(texts, options)
+  refuseFaults(
+    faults.map(({ file, path, message }) => ({
+      message: path === '' ? message : `${path}: ${message}`,
+      place: byIdentity.get(file)?.locate?.(path),
+    })),
+  )
+  return policies.map((policy) => {
+    const place = byIdentity.get(policy.source.replace(/:\d+$/, ''))?.locate?.('')
+    return { ...policy, source: placeText(place) }
+  })
+}
+
+/** Generated webhooks stand in no file, so their steps point at the policy that they speak for. */
+export function withPolicyPlaces(
+  simulation: Simulation,
+  policies: readonly CompiledPolicy[],
+): Simulation {
+  const { request, result } = simulation
+  const inScope = policies.filter(
+    ({ namespace = request.namespace }) => namespace === request.namespace,
+  )
+  const steps = result.steps.map((step) => {
+    if (step.place !== undefined || !step.stage.endsWith('webhook')) return step
+    const policy = inScope.find(
+      ({ name }) => step.reason.includes(`Policy ${name} `) || step.name.startsWith(`${name}.`),
+    )
+    const [, file, line] = /^(.+):(\d+)$/.exec(policy?.source ?? '') ?? []
+    return file === undefined ? step : { ...step, place: { file, line: Number(line), column: 1 } }
+  })
+  return { ...simulation, result: { ...result, steps } }
+}

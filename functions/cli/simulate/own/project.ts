@@ -1,0 +1,165 @@
+import { existsSync } from 'node:fs'
+import { DEFAULT_CONFIG, readConfig } from '#functions/config/files.ts'
+import { parseConfig } from '#functions/config/parse.ts'
+import { policyOptionsOf, STAND_IN } from '#functions/config/policy-settings.ts'
+import { loadTrust } from '#functions/config/trust/store.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { hashed } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { nameOf, objectAt, stringAt } from '#shared/chain/fields.ts'
+import type { InputObject } from '#shared/chain/source.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { parseJson } from '#shared/json.ts'
+import { clusterNamed, readDeployment } from '../../common/deployment.ts'
+import { hashOf } from '../../common/token.ts'
+import { kmsSettingsOf } from '../../test/live.ts'
+import { defaultWebhooks } from '../../webhooks/setup.ts'
+import { targetOf } from '../../webhooks/target.ts'
+import { minorOf } from '../../webhooks/version.ts'
+import { badInput } from '../faults.ts'
+import { hooksAmong } from '../hooks.ts'
+import type { SimulateSession } from '../options.ts'
+import { builtDeployment } from './bundles.ts'
+import { LOCAL_TOKEN } from './local.ts'
+import { compileTogether, isImagePolicy } from './policies.ts'
+
+/** Countersign's part in a simulation. */
+export interface SimulatedProject {
+  deployment: Deployment
+  cluster: ClusterConfig
+  /** False if there is no config, only image policies among the inputs. */
+  isConfigured: boolean
+  /** Empty if the inputs have our webhooks already. */
+  configurations: InputObject[]
+}
+
+/** Undefined without a config, bundles or image policies. Throws `CONFIG_INVALID` and `POLICY_INVALID`. */
+export async function readProject(
+  objects: readonly InputObject[],
+  session: SimulateSession,
+): Promise<SimulatedProject | undefined> {
+  const { options, notes } = session
+  const given = objects.filter(isImagePolicy)
+  const found = options.project && (options.cluster !== undefined || existsSync(DEFAULT_CONFIG))
+  const source = options.bundles ?? options.config ?? (found ? DEFAULT_CONFIG : undefined)
+  if (source === undefined && given.length === 0) return undefined
+  const deployment = await (source === undefined
+    ? bareDeployment(given, session)
+    : deploymentAt(source, given, session))
+  const applied = hooksAmong(objects).find(({ own }) => own)?.own
+  const { config } = deployment
+  const named = options.cluster ?? (source && applied?.cluster)
+  if (named && !options.cluster && !config.clusters.some(({ name }) => name === named)) {
+    throw badInput(
+      `the given webhooks are those of cluster ${named}, which ${source} does not have: choose one with --cluster, or use --no-project`,
+    )
+  }
+  const cluster = granting(
+    given,
+    clusterNamed(config, named ?? config.clusters[0]?.name ?? '', source ?? ''),
+    options.namespace,
+  )
+  const origin =
+    source === undefined ? 'the given image policies' : `cluster ${cluster.name} of ${source}`
+  notes.add(
+    `Countersign's webhooks are ${applied ? 'as given, and' : 'generated and'} answered here for ${origin}`,
+  )
+  if (source && applied && (await isForeignToken(applied.token, cluster))) {
+    notes.add(
+      `the token in the given webhooks is not one of ${origin}: deployed functions would answer 404`,
+    )
+  }
+  const configurations = applied ? [] : await generated(deployment, cluster, session)
+  return { deployment, cluster, isConfigured: source !== undefined, configurations }
+}
+
+async function deploymentAt(
+  source: string,
+  given: readonly InputObject[],
+  { options }: SimulateSession,
+): Promise<Deployment> {
+  if (options.bundles !== undefined) {
+    if (given.length > 0)
+      throw badInput('--bundles have their image policies built in: leave out the given ones')
+    return builtDeployment(source)
+  }
+  const { deployment, policies: folder } = await readDeployment(source)
+  if (given.length === 0) return deployment
+  const { config, policyOptions } = await readConfig(source)
+  const defaultNamespace = options.namespace ?? 'default'
+  return hashed(
+    config,
+    await compileTogether(folder, given, { ...policyOptions, defaultNamespace }),
+  )
+}
+
+/** Without a config, keys are found through the environment, and any login may be named. */
+async function bareDeployment(
+  given: readonly InputObject[],
+  { io, options }: SimulateSession,
+): Promise<Deployment> {
+  const { region } = kmsSettingsOf(io.env)
+  const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
+  const { registries: _, ...policyOptions } = policyOptionsOf(
+    config,
+    await loadTrust([], '.', Date.now()),
+    Date.now(),
+  )
+  const defaultNamespace = options.namespace ?? 'default'
+  return hashed(
+    config,
+    await compileTogether(undefined, given, { ...policyOptions, defaultNamespace }),
+  )
+}
+
+/** A cluster that lists its policies or exceptions gets the given ones too. */
+function granting(
+  given: readonly InputObject[],
+  cluster: ClusterConfig,
+  namespace = 'default',
+): ClusterConfig {
+  const keysOf = (isException: boolean) =>
+    given
+      .filter(({ object }) => (object.kind === 'PolicyException') === isException)
+      .map(({ object }) =>
+        object.kind === 'ImageValidatingPolicy'
+          ? nameOf(object)
+          : `${stringAt(object, 'metadata', 'namespace') || namespace}/${nameOf(object)}`,
+      )
+  const { policies, exceptions } = cluster
+  return {
+    ...cluster,
+    ...(policies && { policies: [...policies, ...keysOf(false)] }),
+    ...(exceptions && { exceptions: [...exceptions, ...keysOf(true)] }),
+  }
+}
+
+/** False for a placeholder. */
+async function isForeignToken(token: string, { tokens }: ClusterConfig): Promise<boolean> {
+  return /^[a-z2-7]{32}$/.test(token) && !tokens.includes(await hashOf(token))
+}
+
+async function generated(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  { options }: SimulateSession,
+): Promise<InputObject[]> {
+  const endpoints = endpointsOf(endpointOf(deployment.config, cluster))
+  const target = targetOf({}, endpoints, `/v1/${cluster.name}/${LOCAL_TOKEN}`)
+  const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
+  const { mutating, validating, faults } = await defaultWebhooks(deployment, cluster, {
+    target,
+    ...(minor && { minor }),
+  })
+  if (faults.length > 0) {
+    throw new AdmissionError(
+      'CONFIG_INVALID',
+      'the API server would refuse the generated webhooks',
+      { faults },
+    )
+  }
+  return [mutating, validating].map((configuration) => ({
+    object: objectAt(parseJson(JSON.stringify(configuration))),
+  }))
+}

@@ -1,0 +1,80 @@
+import type { HookCall, HookReply } from '#shared/chain/answerer.ts'
+import { fieldAt, objectAt, withMetadata } from '#shared/chain/fields.ts'
+import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/chain/trace.ts'
+import type { Simulation } from '#shared/chain/types.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { HIDDEN, type Mask } from './mask.ts'
+import type { Secrecy } from './secrecy.ts'
+
+/** A simulation as every output gets it: without tokens, Secret values and what went over the wire. */
+export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
+  const mask = secrecy.maskFor(simulation)
+  const { object: sent, stored: _stored, patch: _patch, ...request } = simulation.request
+  const { result } = simulation
+  const { status, warnings, assumptions, object, oldObject } = result
+  const annotations = Object.entries(result.auditAnnotations).map(([key, value]) => [
+    key,
+    mask.isSecret && key.startsWith('patch.webhook.') ? HIDDEN : mask.text(value),
+  ])
+  return {
+    ...simulation,
+    request: { ...request, object: sent && shownObject(sent, mask) },
+    result: {
+      ...result,
+      ...mask.texts({ status, warnings, assumptions }),
+      oldObject: oldObject && shownObject(oldObject, mask),
+      object: object && shownObject(object, mask),
+      auditAnnotations: Object.fromEntries(annotations),
+      steps: result.steps.map((step) =>
+        shownStep(step, mask, mask.isSecret || secrecy.paramsOf(step).length > 0),
+      ),
+    },
+  }
+}
+
+/** Like kubectl, leaves out the managed fields. */
+function shownObject(object: JsonObject, mask: Mask): JsonObject {
+  const isManaged = fieldAt(object, 'metadata', 'managedFields') !== undefined
+  return objectAt(
+    mask.value(isManaged ? withMetadata(object, { managedFields: undefined }) : object),
+  )
+}
+
+function shownStep(step: TraceStep, mask: Mask, readsSecret: boolean): TraceStep {
+  const { reason, warnings, changes, expressions, call } = step
+  return {
+    ...step,
+    reason: mask.text(reason),
+    ...(warnings && { warnings: warnings.map(mask.text) }),
+    ...(changes && { changes: changes.map((change) => shownChange(change, mask)) }),
+    ...(expressions && {
+      expressions: mask.texts(readsSecret ? expressions.map(withoutValue) : expressions),
+    }),
+    ...(call && {
+      call: { ...call, exchanges: call.exchanges.map((each) => shownExchange(each, mask)) },
+    }),
+  }
+}
+
+function shownChange({ path, before, after }: ObjectChange, mask: Mask): ObjectChange {
+  return {
+    path,
+    ...(before !== undefined && { before: mask.value(before, path) }),
+    ...(after !== undefined && { after: mask.value(after, path) }),
+  }
+}
+
+/** An expression can cut or recode a Secret's value, so that no search would find it. */
+function withoutValue(trace: ExpressionTrace): ExpressionTrace {
+  return [undefined, 'true', 'false'].includes(trace.value) ? trace : { ...trace, value: HIDDEN }
+}
+
+function shownExchange(
+  { call: { review: _, ...call }, reply }: { call: HookCall; reply: HookReply },
+  mask: Mask,
+) {
+  const { concurrentChange: _change, ...shown } = reply
+  if (shown.type === 'response') Object.assign(shown, { headers: {}, body: '' })
+  if (shown.type === 'failure') shown.message = mask.text(shown.message)
+  return { call: { ...call, url: mask.text(call.url) }, reply: shown }
+}

@@ -1,0 +1,88 @@
+import { parseDuration } from '#functions/door/deadline.ts'
+import type { Operation } from '#shared/admission/types.ts'
+import { readInputDocuments } from '#shared/chain/input/documents.ts'
+import type { SimulationInput } from '#shared/chain/input/options.ts'
+import { userNamed } from '#shared/chain/input/user.ts'
+import { isJsonObject, type JsonValue } from '#shared/json.ts'
+import type { Io } from '../common/io.ts'
+import { badInput, refuseFaults } from './faults.ts'
+import { readInput } from './files.ts'
+import type { SimulateOptions } from './options.ts'
+
+const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
+const FIELD_VALIDATION = { strict: 'Strict', warn: 'Warn', ignore: 'Ignore' } as const
+
+/** How the manifests are to be sent. Throws `CONFIG_INVALID` for options that contradict each other. */
+export async function requestSettings(
+  io: Io,
+  options: SimulateOptions,
+): Promise<Omit<SimulationInput, 'manifests' | 'cluster'>> {
+  const operation = operationOf(options)
+  const contradiction = contradictionIn(options, operation)
+  if (contradiction !== undefined) throw badInput(contradiction)
+  const patch = await valueGiven(io, '--patch', options.patch)
+  const body = await valueGiven(io, '--body', options.body)
+  if (body !== undefined && !isJsonObject(body)) throw badInput('--body: expected a map')
+  const { namespace, subresource, dryRun, patchType } = options
+  const type = patchType ?? (Array.isArray(patch) ? 'json' : 'strategic')
+  return {
+    operation,
+    namespace,
+    subresource,
+    dryRun,
+    body,
+    user: userNamed(options.user, options.group),
+    patch: patch === undefined ? undefined : { type, body: patch },
+    isServerSide: patchType === 'apply',
+    isCollection: options.all,
+    isComplete: options.complete,
+    hasControllers: options.controllers,
+    fieldValidation: FIELD_VALIDATION[options.validate],
+    timeoutMs: timeoutOf(options),
+  }
+}
+
+function operationOf({ operation }: SimulateOptions): Operation | undefined {
+  const found = OPERATIONS.find((each) => each === operation?.toUpperCase())
+  if (operation === undefined || found !== undefined) return found
+  throw badInput(`--operation ${operation}: expected one of ${OPERATIONS.join(', ')}`)
+}
+
+function contradictionIn(
+  { patch, patchType, old, all, subresource, ca, service }: SimulateOptions,
+  named: Operation | undefined,
+): string | undefined {
+  const operation = named ?? (all ? 'DELETE' : 'UPDATE')
+  const rules: [isBroken: unknown, message: string][] = [
+    [(patch || patchType) && operation !== 'UPDATE', `a patch is an UPDATE, not a ${operation}`],
+    [!patch && patchType && patchType !== 'apply', `--patch-type ${patchType} needs --patch`],
+    [all && (operation !== 'DELETE' || subresource), '--all is for a DELETE without a subresource'],
+    [old && operation === 'CREATE' && !subresource, 'a CREATE has no --old object'],
+    [operation === 'CONNECT' && !subresource, 'a CONNECT needs a --subresource, such as exec'],
+    [ca && !service, '--ca needs --service'],
+  ]
+  return rules.find(([isBroken]) => isBroken)?.[1]
+}
+
+/** Like kubectl, takes a bare number for seconds and 0 for no limit. */
+function timeoutOf({ timeout = '0' }: SimulateOptions): number | undefined {
+  const ms = parseDuration(/^[\d.]+$/.test(timeout) ? `${timeout}s` : timeout)
+  if (ms !== undefined || /^0s?$/.test(timeout)) return ms
+  throw badInput(`--timeout ${timeout}: expected a duration such as 10s or 500ms`)
+}
+
+/** The JSON or YAML that follows a flag, or that of the file that it names. */
+async function valueGiven(
+  io: Io,
+  flag: string,
+  given: string | undefined,
+): Promise<JsonValue | undefined> {
+  if (given === undefined) return undefined
+  const isInline = /^\s*([[{]|$)|:\s/.test(given)
+  const { file, text } = isInline ? { file: flag, text: given } : await readInput(io, given)
+  const { documents, faults } = readInputDocuments(file, text)
+  refuseFaults(faults)
+  if (documents.length !== 1)
+    throw badInput(`${file}: expected one document, found ${documents.length}`)
+  return documents[0]?.value
+}

@@ -1,0 +1,128 @@
+import { writeWhole } from '#functions/disk/write.ts'
+import type { Answerer } from '#shared/chain/answerer.ts'
+import { type ScriptedAnswer, scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
+import type { ClusterState } from '#shared/chain/context.ts'
+import { simulate } from '#shared/chain/input/simulate.ts'
+import type { Simulation } from '#shared/chain/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { ExitCode, Io } from '../common/io.ts'
+import { minorOf } from '../webhooks/version.ts'
+import { jsonText, overallVerdict, simulationData, yamlText } from './data.ts'
+import { badInput, refuseFaults } from './faults.ts'
+import { readGiven } from './files.ts'
+import { hooksAmong, ownRoute } from './hooks.ts'
+import { type WebhookNetwork, webhookNetwork } from './network.ts'
+import type { SimulateOptions, SimulateSession } from './options.ts'
+import { startFunctions } from './own/functions.ts'
+import { withoutImagePolicies, withPolicyPlaces } from './own/policies.ts'
+import { readProject } from './own/project.ts'
+import { recordingOf } from './record.ts'
+import { redacted } from './redact.ts'
+import { requestSettings } from './request.ts'
+import { readScripts } from './scripts.ts'
+import { Secrecy } from './secrecy.ts'
+import { simulationText } from './text/report.ts'
+import { printable } from './text/sheet.ts'
+
+const EXIT_CODES = { admitted: 0, refused: 1, undecided: 2 } as const
+
+export async function runSimulation(io: Io, options: SimulateOptions): Promise<ExitCode> {
+  const session: SimulateSession = { io, options, notes: new Set(), secrecy: new Secrecy() }
+  try {
+    const { simulations, faults } = await play(session)
+    // An unknown kind may be due to a CRD that was refused, so refusals are still shown.
+    const verdict = overallVerdict(simulations)
+    if (faults.length === 0 || verdict === 'refused') await report(simulations, session)
+    refuseFaults(faults)
+    return EXIT_CODES[verdict]
+  } catch (thrown) {
+    throw thrown instanceof AdmissionError ? shownError(thrown, session.secrecy) : thrown
+  }
+}
+
+async function play(session: SimulateSession): ReturnType<typeof simulate> {
+  const { io, options, notes, secrecy } = session
+  const given = await readGiven(io, options, notes)
+  secrecy.learn(Object.values(given).flat())
+  const settings = await requestSettings(io, options)
+  const project = await readProject([...given.cluster, ...given.manifests], session)
+  const minor = minorOf(options.kubernetes ?? project?.cluster.kubernetes)
+  const { manifests, old, cluster: held } = withoutImagePolicies(given)
+  const cluster = [...held, ...(project?.configurations ?? [])]
+  const hooks = hooksAmong([...cluster, ...old, ...manifests])
+  const scripts = await readScripts(io, options, hooks)
+  const network = await webhookNetwork(options, hooks, notes)
+  const own = project && (await startFunctions(project, session))
+  if (cluster.length === 0 && manifests.length === 1)
+    notes.add(
+      'no project and no cluster objects were given, so only the API server itself had a say',
+    )
+  const onRequest = (state: ClusterState) => own?.lookups.use(state)
+  const answer = untilAborted(answererOf(scripts, own?.answer, network), io.signal)
+  io.signal.addEventListener('abort', network.close)
+  try {
+    const input = { ...settings, manifests, old, cluster, minor, onRequest }
+    const played = await simulate(input, { answer, startedAt: Date.now(), random: Math.random })
+    if (io.signal.aborted) throw badInput('interrupted')
+    const policies = project?.deployment.policies ?? []
+    return {
+      ...played,
+      simulations: played.simulations.map((each) => withPolicyPlaces(each, policies)),
+    }
+  } finally {
+    network.close()
+    own?.close()
+  }
+}
+
+/** The most specific wins: an answer by name, a `--service`, our functions, `*`, the webhook's URL. */
+function answererOf(
+  { '*': others = [], ...named }: Record<string, ScriptedAnswer[]>,
+  own: Answerer | undefined,
+  network: WebhookNetwork,
+): Answerer {
+  const rest = scriptedAnswerer({ '*': others }, network.answer)
+  return scriptedAnswerer(named, (call) => {
+    if (network.isForwarded(call)) return network.answer(call)
+    return own && ownRoute(call.url) ? own(call) : rest(call)
+  })
+}
+
+function untilAborted(answer: Answerer, signal: AbortSignal): Answerer {
+  return async (call) => (signal.aborted ? { by: 'nobody', type: 'timeout' } : answer(call))
+}
+
+async function report(simulations: readonly Simulation[], session: SimulateSession): Promise<void> {
+  const { io, options, secrecy } = session
+  const { output, html, record, verbose = false } = options
+  const notes = [...session.notes]
+  const shown = simulations.map((each) => redacted(each, secrecy))
+  await writeWhole([
+    ...(html === undefined ? [] : [{ file: html, content: await pageOf(shown, notes) }]),
+    ...(record === undefined ? [] : [{ file: record, content: recordingOf(simulations, secrecy) }]),
+  ])
+  if (output === 'text') io.out(simulationText(shown, notes, { ...io, verbose }))
+  else io.out((output === 'json' ? jsonText : yamlText)(simulationData(shown, notes)))
+}
+
+async function pageOf(
+  simulations: readonly Simulation[],
+  notes: readonly string[],
+): Promise<string> {
+  const { tracePage } = await import('../playground/page.ts')
+  return tracePage(
+    simulations.map(({ result, ...rest }) => ({
+      ...rest,
+      result: { ...result, assumptions: [...result.assumptions, ...notes] },
+    })),
+  )
+}
+
+/** Messages about bad input quote it. */
+function shownError({ code, message, faults }: AdmissionError, secrecy: Secrecy): AdmissionError {
+  const mask = secrecy.maskOfAll()
+  const shown = (text: string) => printable(mask.text(text))
+  return new AdmissionError(code, printable(message), {
+    faults: faults.map((fault) => ({ path: printable(fault.path), message: shown(fault.message) })),
+  })
+}

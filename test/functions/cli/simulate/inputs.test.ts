@@ -1,0 +1,108 @@
+import { Readable } from 'node:stream'
+import { describe, expect, test } from 'vitest'
+import { boundPolicy, manifest, POD, webhooks, yamlOf } from '#test/shared/chain/input/manifests.ts'
+import { type Files, scratch } from './scratch.ts'
+
+const HOOKS = [webhooks('Mutating', { name: 'inject.example.com' })]
+const utf16 = (text: string) => Buffer.from(text, 'utf16le')
+
+describe('inputs', () => {
+  test.each([
+    ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${JSON.stringify(POD)}`)],
+    ['UTF-16 from PowerShell', utf16(`\ufeff${yamlOf(POD).replaceAll('\n', '\r\n')}`)],
+    ['big-endian UTF-16 without a mark', utf16(yamlOf(POD)).swap16()],
+  ])('standard input may be %s', async (_, bytes) => {
+    const { code, said } = await scratch({}).simulate('-f -', { input: Readable.from([bytes]) })
+    expect([code, said]).toEqual([0, expect.stringContaining('CREATE Pod default/web STDIN:1')])
+  })
+
+  test('a folder is read to its depth, without what is submitted or is no manifest', async () => {
+    const files = {
+      'pod.yaml': [POD],
+      'a/b/rule.yml': boundPolicy('pods', 'false'),
+      'values.yaml': 'replicas: 1',
+      '.git/x.yaml': 'kind: [',
+    }
+    const { said } = await scratch(files).simulate('-f @pod.yaml --with @')
+    expect(said).toContain('Refused: CREATE Pod default/web, by ValidatingAdmissionPolicy rule')
+    expect(said).toContain('not manifests: values.yaml')
+  })
+
+  test.each([
+    [
+      '--user alice --group dev',
+      "request.userInfo.username == 'alice' && request.userInfo.groups == ['dev', 'system:authenticated']",
+    ],
+    ['-n shop --dry-run', "request.namespace == 'shop' && request.dryRun"],
+    ['--old @pod', "request.operation == 'UPDATE'"],
+    ['--operation delete', "request.operation == 'DELETE' && request.name == 'web'"],
+    ['--all', "request.operation == 'DELETE' && !has(request.name)"],
+    ['--subresource exec --body {"command":["sh"]}', "object.command == ['sh']"],
+    ['--patch @patch', "object.metadata.labels.a == 'b'"],
+    [
+      '--patch [{"op":"add","path":"/metadata/labels","value":{"a":"c"}}]',
+      "object.metadata.labels.a == 'c'",
+    ],
+    ['--patch-type apply', "request.options.fieldManager == 'kubectl'"],
+  ])('%s reaches a policy', async (flags, holds) => {
+    const files = {
+      pod: [POD],
+      rule: boundPolicy('*/*', `!(${holds})`),
+      patch: 'metadata: {labels: {a: b}}',
+    }
+    const { code, said } = await scratch(files).simulate(`-f @pod @rule ${flags}`)
+    expect([code, said]).toEqual([1, expect.stringContaining('failed expression')])
+  })
+
+  test.each<[string, object, number, string]>([
+    ['', { ...POD, spek: {} }, 1, "the API server's decoding (pod:9)"],
+    ['--validate warn', { ...POD, spek: {} }, 0, 'Warnings - unknown field "spek"'],
+    [
+      '',
+      { ...POD, metadata: undefined },
+      1,
+      'The Pod "" is invalid: metadata.name: Required value',
+    ],
+    ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
+    ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
+  ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
+    const ran = await scratch({ pod: [object] }).simulate(`-f @pod ${flags}`)
+    expect([ran.code, ran.said]).toEqual([code, expect.stringContaining(text)])
+  })
+})
+
+describe('bad input', () => {
+  test.each<[string, string, Files[string]?]>([
+    ['@missing', 'cannot read missing: no such file'],
+    ['-', 'STDIN is empty'],
+    ['- --old -', 'only once'],
+    ['@x', 'is not UTF-8 text', Uint8Array.of(97, 0xe9, 97)],
+    ['@x', 'x:2:1 key "a" occurs twice', 'a: 1\na: 2'],
+    ['-f @x', 'x:2:7 no matches for kind "Widget"', [manifest('example.com/v1', 'Widget', 'a')]],
+    [
+      '@x',
+      'x:9:18 ValidatingWebhookConfiguration',
+      [webhooks('Validating', { name: 'a.b.c', sideEffects: 'Few' })],
+    ],
+    ['@x', 'differs from another of the same name', [webhooks('Mutating')]],
+    ['--answer inject=deny', 'no webhook is named inject; the closest is inject.example.com'],
+    ['--answer *=maybe', "expected a webhook's name, = and allow"],
+    ['--answers @x', 'x:1:1 no webhook is named other', 'other: allow'],
+    ['--service mesh/other=localhost:1', 'no webhook calls mesh/other'],
+    ['--service mesh/injector=http://localhost:1', 'expected namespace/name=https://'],
+    ['--operation GET', 'expected one of CREATE'],
+    ['--operation CONNECT', 'needs a --subresource'],
+    ['--operation CREATE --old @pod', 'a CREATE has no --old'],
+    ['--all --patch {}', 'a patch is an UPDATE'],
+    ['--patch-type json', 'needs --patch'],
+    ['--patch {"a":', '--patch:1:'],
+    ['--timeout soon', 'expected a duration'],
+    ['--kubernetes latest', 'expected a version'],
+    ['--bundles @', 'no function bundle at'],
+  ])('%s ends with: %s', async (flags, message, x = '') => {
+    const { code, out, said } = await scratch({ pod: [POD], hooks: HOOKS, x }).simulate(
+      `-f @pod @hooks ${flags}`,
+    )
+    expect([code, out, said]).toEqual([2, '', expect.stringContaining(message)])
+  })
+})
