@@ -214,7 +214,7 @@ export class CelMap extends CelObject {
   /**
    * Entries whose key a JavaScript Map cannot compare by CEL's rules: uint, double and the rest.
    */
-  #other: Map<string, [CelValue, CelValue]> | undefined
+  #other: Map<CelValue, [CelValue, CelValue]> | undefined
 
   get size(): number {
     return this.#plain.size + (this.#other?.size ?? 0)
@@ -265,10 +265,12 @@ function isPlainKey(key: CelValue): key is PlainKey {
   )
 }
 
-function otherKey(key: CelValue): string {
-  if (key instanceof Uint) return `u${key.value}`
-  if (isDouble(key)) return `d${toNumber(key) + 0}`
-  return `${typeName(key)} ${debugText(key)}`
+/** As in cel-go, a list, map, optional or message is the same key only as itself. */
+function otherKey(key: CelValue): CelValue {
+  if (isDouble(key)) return toNumber(key)
+  if (key instanceof Uint8Array) return `${key}`
+  const isComposite = isList(key) || isMap(key) || key instanceof Optional || key instanceof Message
+  return isComposite ? key : `${typeName(key)} ${debugText(key)}`
 }
 
 /** The other numeric values a map lookup tries: a double as int and uint, an int as uint, a uint as int. */

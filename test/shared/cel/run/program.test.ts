@@ -211,3 +211,17 @@ describe('texts', () => {
     )
   })
 })
+
+describe('keys of a map literal', () => {
+  test.each([
+    ['different bytes are different keys', "size({b'a': 1, b'b': 2, b'a': 3})", '2'],
+    ['different lists are different keys', 'size({[1]: 1, [2]: 2})', '2'],
+    ['different maps are different keys', 'size({{1: 1}: 1, {1: 2}: 2})', '2'],
+    ['different optionals are different keys', 'size({optional.of(1): 1, optional.of(2): 2})', '2'],
+    ['a list finds itself', '[[1]].all(k, k in {k: 1})', 'true'],
+    ['a list does not find an equal one', '[1] in {[1]: 1}', 'false'],
+    ['the two zeros are one key', 'size({0.0: 1, -0.0: 2})', '1'],
+  ])('%s', (_, expression, expected) => {
+    expect(show(run(expression))).toBe(expected)
+  })
+})
