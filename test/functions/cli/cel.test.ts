@@ -143,7 +143,7 @@ describe('cel EXPRESSION', () => {
       'a syntax error, underlined',
       ['1 +\n  * 2'],
       1,
-      "ERROR: <input>:2:3: Syntax error: mismatched input '*' expecting {'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}\n |   * 2\n | ..^\n",
+      "ERROR: <input>:2:3: Syntax error: extraneous input '*' expecting {'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}\n |   * 2\n | ..^\n",
     ],
     [
       'every check error, underlined',
@@ -400,7 +400,7 @@ describe('NDJSON', () => {
       {
         phase: 'parse',
         error:
-          "ERROR: <input>:1:3: Syntax error: mismatched input '1' expecting <EOF>\n | 1 1\n | ..^",
+          "ERROR: <input>:1:3: Syntax error: extraneous input '1' expecting <EOF>\n | 1 1\n | ..^",
       },
     ],
     [

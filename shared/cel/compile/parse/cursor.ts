@@ -12,6 +12,32 @@ export class Abort extends Error {}
 /** The rules whose nesting is bounded, as cel-go counts them: one level for each rule entered and not yet left. */
 type Rule = 'expr' | 'relation' | 'calc' | 'member'
 
+/** The tokens that an operand can start with. */
+export const OPERAND_STARTS: readonly TokenKind[] = [
+  '[',
+  '{',
+  '(',
+  '.',
+  '-',
+  '!',
+  'true',
+  'false',
+  'null',
+  'double',
+  'int',
+  'uint',
+  'string',
+  'bytes',
+  'ident',
+]
+
+/** What shows that a token was merely left out. */
+const FOLLOWERS: Partial<Record<TokenKind, readonly TokenKind[]>> = {
+  ')': ['end'],
+  ']': ['end'],
+  ':': OPERAND_STARTS,
+}
+
 /** The parser's state: token position, issues so far and recursion depths. */
 export class Cursor {
   readonly issues: Issue[] = []
@@ -51,9 +77,16 @@ export class Cursor {
     return this.peek.kind === kind ? this.take() : undefined
   }
 
-  /** Consumes the next token; throws SyntaxFault if it is not of this kind. */
+  /**
+   * Consumes the next token; throws SyntaxFault if it is not of this kind. Like cel-go's parser, it
+   * says so if one token less or more would do.
+   */
   expect(kind: TokenKind): Token {
-    return this.skip(kind) ?? this.unexpected(`'${kind}'`)
+    const token = this.skip(kind)
+    if (token !== undefined) return token
+    const isMissing = this.kindAt(1) !== kind && FOLLOWERS[kind]?.includes(this.peek.kind)
+    if (isMissing) this.#fail(`missing '${kind}' at '${this.#found}'`)
+    return this.unexpected(`'${kind}'`, [kind])
   }
 
   text(token: Token): string {
@@ -71,11 +104,24 @@ export class Cursor {
     this.issues.push(issueAt('parse', this.#source, offset, message))
   }
 
-  /** Reports the next token and throws SyntaxFault. */
-  unexpected(expected: string): never {
-    const token = this.peek
-    const found = token.kind === 'end' ? '<EOF>' : this.text(token).slice(0, QUOTED_CHARS)
-    this.report(token.start, `Syntax error: mismatched input '${found}' expecting ${expected}`)
+  /** Reports the next token, as extraneous if one of `kinds` follows it, and throws SyntaxFault. */
+  unexpected(expected: string, kinds: readonly TokenKind[] = []): never {
+    const fault = kinds.includes(this.kindAt(1)) ? 'extraneous' : 'mismatched'
+    this.#fail(`${fault} input '${this.#found}' expecting ${expected}`)
+  }
+
+  /** Reports that no rule starts with `first` and the next token, and throws SyntaxFault. */
+  noAlternative(first: Token): never {
+    const text = this.#source.slice(first.start, this.peek.end).slice(0, QUOTED_CHARS)
+    this.#fail(`no viable alternative at input '${text.replaceAll('\n', '\\n')}'`)
+  }
+
+  get #found(): string {
+    return this.peek.kind === 'end' ? '<EOF>' : this.text(this.peek).slice(0, QUOTED_CHARS)
+  }
+
+  #fail(message: string): never {
+    this.report(this.peek.start, `Syntax error: ${message}`)
     throw new SyntaxFault()
   }
 
@@ -124,7 +170,9 @@ export class Cursor {
 
   #reportBad(token: Token): void {
     if (this.issues.length >= MAX_REPORTED_ISSUES) return
-    const text = this.text(token).slice(0, QUOTED_CHARS)
+    // Half an operator is quoted with the character that should have been its other half.
+    const end = /^[=&|]$/.test(this.text(token)) ? token.end + 1 : token.end
+    const text = this.#source.slice(token.start, end).slice(0, QUOTED_CHARS)
     this.report(token.start, `Syntax error: token recognition error at: '${text}'`)
   }
 }

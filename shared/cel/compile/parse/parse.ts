@@ -4,7 +4,7 @@ import { runeCount } from '../../code-points.ts'
 import { Builder, Places } from '../../tree.ts'
 import type { Issue } from '../../types.ts'
 import { issueAt, sortIssues } from '../issues.ts'
-import { Abort, Cursor, SyntaxFault } from './cursor.ts'
+import { Abort, Cursor, OPERAND_STARTS, SyntaxFault } from './cursor.ts'
 import type { Token, TokenKind } from './lexer.ts'
 import {
   bytesLiteral,
@@ -84,7 +84,7 @@ class Parser {
   start(): Node | undefined {
     try {
       const ast = this.#expr()
-      if (this.#cursor.peek.kind !== 'end') this.#cursor.unexpected('<EOF>')
+      if (this.#cursor.peek.kind !== 'end') this.#cursor.unexpected('<EOF>', ['end'])
       return ast
     } catch (thrown) {
       if (thrown instanceof SyntaxFault || thrown instanceof Abort) return undefined
@@ -249,7 +249,7 @@ class Parser {
     const name =
       this.#cursor.skip('ident') ??
       this.#cursor.skip('quoted') ??
-      this.#cursor.unexpected('IDENTIFIER')
+      (optional ? this.#cursor.unexpected('IDENTIFIER') : this.#cursor.noAlternative(dot))
     const field = this.#fieldName(name)
     if (optional === undefined && name.kind === 'ident' && this.#cursor.peek.kind === '(') {
       return this.#memberCall(operand, field, start)
@@ -363,7 +363,7 @@ class Parser {
       default:
         break
     }
-    return this.#cursor.unexpected(OPERAND)
+    return this.#cursor.unexpected(OPERAND, OPERAND_STARTS)
   }
 
   #nested(): Node {
@@ -495,6 +495,9 @@ class Parser {
       height = Math.max(height, this.#height)
       more = this.#cursor.skip(',') !== undefined
       if (literal && this.#cursor.peek.kind === close) more = false
+    }
+    if (literal && this.#cursor.peek.kind !== close) {
+      this.#cursor.unexpected(`{'${close}', ','}`, [close, ','])
     }
     this.#cursor.expect(close)
     this.#height = height

@@ -84,7 +84,7 @@ spec:
       'a.yaml:9:9 POLICY_INVALID spec.matchConstraints.resourceRules[0].apiVersions: Required value',
       'a.yaml:12:9 POLICY_INVALID spec.matchConstraints.resourceRules[0].resorces: unknown field "resorces"',
       "a.yaml:15:36 CEL_CHECK spec.matchConditions[0].expression: expected type 'bool' but found 'int' (at 1:18 of the expression)",
-      "a.yaml:17:46 CEL_PARSE spec.matchConditions[1].expression: Syntax error: mismatched input '<EOF>' expecting ')' (at 1:27 of the expression)",
+      "a.yaml:17:46 CEL_PARSE spec.matchConditions[1].expression: Syntax error: missing ')' at '<EOF>' (at 1:27 of the expression)",
       'a.yaml:19:13 POLICY_INVALID spec.matchImageReferences[0].glob: glob "a[b" at character 2: "[" is never closed',
       "a.yaml:24:19 CEL_CHECK spec.variables[0].expression: undeclared reference to 'nothing' (in container '') (at 2:11 of the expression)",
       "a.yaml:26:19 CEL_CHECK spec.variables[1].expression: undeclared reference to 'missing' (in container '') (at 1:1 of the expression)",
