@@ -1,5 +1,6 @@
 import { Planner, type PlanOptions, type PlanResult, planWith } from '../run/plan/planner.ts'
 import type { CheckedExpression } from '../types.ts'
+import { LenientPlanner } from './alternatives.ts'
 import { costsOf } from './costs.ts'
 import { implementationsOf } from './implementations.ts'
 import { ShortCircuitPlanner } from './short-circuit.ts'
@@ -15,5 +16,10 @@ export function releasePlan(
     implementations: implementationsOf(minor, options.implementations),
     costs: costsOf(minor),
   }
-  return (checked) => planWith(checked, own, minor >= 38 ? ShortCircuitPlanner : Planner)
+  return (checked) => planWith(checked, own, plannerOf(minor))
+}
+
+function plannerOf(minor: number): typeof Planner {
+  if (minor >= 38) return ShortCircuitPlanner
+  return minor === 37 ? Planner : LenientPlanner
 }

@@ -187,3 +187,23 @@ describe.each(['kubernetes', 'kyverno'])('without a version, in the %s profile',
     expect(await outcome(expression, '--profile', profile)).toBe(expected)
   })
 })
+
+test.each([
+  [
+    'orValue passes on what is no optional until 1.36',
+    'dyn(3).orValue(1)',
+    ['3 at 0', 'error at 0'],
+  ],
+  [
+    'orValue unwraps an optional in every version',
+    'optional.of(3).orValue(1)',
+    ['3 at 1', '3 at 1'],
+  ],
+  [
+    'or falls back in every version',
+    'optional.none().or(optional.none()).orValue(1)',
+    ['1 at 2', '1 at 2'],
+  ],
+])('%s', async (_, expression, expected) => {
+  expect(await outcomes(expression, '1.36', '1.37')).toEqual(expected)
+})
