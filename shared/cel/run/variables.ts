@@ -33,13 +33,6 @@ export class Variables extends LazyMap {
     this.#activation = { ...activation, variables: this }
   }
 
-  /** Returns the cost so far and resets it for the next expression of the group. */
-  takeCost(): number {
-    const { cost } = this
-    this.cost = 0
-    return cost
-  }
-
   override lookup(key: CelValue, frame: Frame): CelResult | undefined {
     const name = typeof key === 'string' ? unescapeName(key) : undefined
     const named = name === undefined ? undefined : this.#programs.get(name)
@@ -71,8 +64,7 @@ function failed(name: string, what: 'compile' | 'evaluate', message: string): Ce
   return new CelError(`composited variable "${name}" fails to ${what}: ${message}`)
 }
 
-/** The words that cannot name a variable, separated by spaces. */
-export const RESERVED =
+const RESERVED =
   'true false null in as break const continue else for function if import let loop package namespace return var void while'
 const ESCAPED = new Map<string, string>([
   ['__underscores__', '__'],

@@ -1,7 +1,7 @@
 import { compose } from '../../cel/compile/composition.ts'
 import { trim } from '../../cel/library/strings.ts'
-import { RESERVED } from '../../cel/run/variables.ts'
 import type { JsonObject } from '../../json.ts'
+import { isIdentifier } from '../../policy/document/names.ts'
 import {
   type AdmissionExpression,
   admissionEnvironment,
@@ -81,8 +81,4 @@ function compileVariables({ items }: ObjectField, target: ExpressionTarget) {
     variables.set(name.text, compileExpression(field, `variables.${name.text}`, target, rules))
   }
   return { variables, declareIn: composition.declareIn }
-}
-
-function isIdentifier(name: string): boolean {
-  return /^[A-Za-z_]\w*$/.test(name) && !RESERVED.split(' ').includes(name)
 }

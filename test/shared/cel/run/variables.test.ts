@@ -42,8 +42,6 @@ describe('variables', () => {
     expect(variables.cost).toBe(3)
     expect(program.evaluate({ object, variables })).toMatchObject({ value: true, cost: 6 })
     expect(variables.cost).toBe(3)
-    expect(variables.takeCost()).toBe(3)
-    expect(variables.cost).toBe(0)
   })
 
   test('see those before them', () => {
