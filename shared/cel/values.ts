@@ -40,6 +40,8 @@ export abstract class CelObject {
 /** An evaluation error. `&&`, `||`, `?:` and macros decide whether it becomes the result. */
 export class CelError {
   readonly message: string
+  /** The arguments of a call that no overload takes. */
+  declare operands?: readonly CelValue[]
   constructor(message: string) {
     this.message = message
   }

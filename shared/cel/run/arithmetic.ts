@@ -67,21 +67,22 @@ function exact(value: number): number | undefined {
 
 /** `a + b`. */
 export function add(a: CelValue, b: CelValue): CelResult {
-  if (typeof a === 'string') return typeof b === 'string' ? a + b : noSuchOverload('_+_')
+  if (typeof a === 'string') return typeof b === 'string' ? a + b : noSuchOverload('_+_', a, b)
   if (isInt(a)) {
-    if (!isInt(b)) return noSuchOverload('_+_')
+    if (!isInt(b)) return noSuchOverload('_+_', a, b)
     const sum = typeof a === 'number' && typeof b === 'number' ? exact(a + b) : undefined
     return sum ?? checkedInt(BigInt(a) + BigInt(b))
   }
-  if (isList(a)) return isList(b) ? concatLists(a, b) : noSuchOverload('_+_')
-  if (isDouble(a)) return isDouble(b) ? double(toNumber(a) + toNumber(b)) : noSuchOverload('_+_')
+  if (isList(a)) return isList(b) ? concatLists(a, b) : noSuchOverload('_+_', a, b)
+  if (isDouble(a))
+    return isDouble(b) ? double(toNumber(a) + toNumber(b)) : noSuchOverload('_+_', a, b)
   if (a instanceof Uint)
-    return b instanceof Uint ? checkedUint(a.value + b.value) : noSuchOverload('_+_')
+    return b instanceof Uint ? checkedUint(a.value + b.value) : noSuchOverload('_+_', a, b)
   if (a instanceof Timestamp && b instanceof Duration) return moved(a, b.ns)
   if (a instanceof Duration && b instanceof Timestamp) return moved(b, a.ns)
   if (a instanceof Duration && b instanceof Duration) return checkedDuration(a.ns + b.ns)
   if (a instanceof Uint8Array && b instanceof Uint8Array) return concatBytes(a, b)
-  return noSuchOverload('_+_')
+  return noSuchOverload('_+_', a, b)
 }
 
 function concatBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
@@ -102,7 +103,7 @@ export function subtract(a: CelValue, b: CelValue): CelResult {
   if (a instanceof Timestamp && b instanceof Duration) return moved(a, -b.ns)
   if (a instanceof Timestamp && b instanceof Timestamp) return checkedDuration(a.ns - b.ns)
   if (a instanceof Duration && b instanceof Duration) return checkedDuration(a.ns - b.ns)
-  return noSuchOverload('_-_')
+  return noSuchOverload('_-_', a, b)
 }
 
 /** `a * b`. */
@@ -113,7 +114,7 @@ export function multiply(a: CelValue, b: CelValue): CelResult {
   }
   if (isDouble(a) && isDouble(b)) return double(toNumber(a) * toNumber(b))
   if (a instanceof Uint && b instanceof Uint) return checkedUint(a.value * b.value)
-  return noSuchOverload('_*_')
+  return noSuchOverload('_*_', a, b)
 }
 
 /** `a / b`. */
@@ -127,7 +128,7 @@ export function divide(a: CelValue, b: CelValue): CelResult {
   if (a instanceof Uint && b instanceof Uint) {
     return b.value === 0n ? new CelError('division by zero') : new Uint(a.value / b.value)
   }
-  return noSuchOverload('_/_')
+  return noSuchOverload('_/_', a, b)
 }
 
 /** `a % b`; the sign is that of `a`. */
@@ -142,7 +143,7 @@ export function modulo(a: CelValue, b: CelValue): CelResult {
   if (a instanceof Uint && b instanceof Uint) {
     return b.value === 0n ? new CelError('modulus by zero') : new Uint(a.value % b.value)
   }
-  return noSuchOverload('_%_')
+  return noSuchOverload('_%_', a, b)
 }
 
 /** `-a`. */
@@ -150,12 +151,12 @@ export function negate(a: CelValue): CelResult {
   if (isInt(a)) return typeof a === 'number' ? 0 - a : checkedInt(-a)
   if (isDouble(a)) return double(-toNumber(a))
   if (a instanceof Duration) return checkedDuration(-a.ns)
-  return noSuchOverload('-_')
+  return noSuchOverload('-_', a)
 }
 
 /** `!a`. */
 export function not(a: CelValue): CelResult {
-  return typeof a === 'boolean' ? !a : noSuchOverload('!_')
+  return typeof a === 'boolean' ? !a : noSuchOverload('!_', a)
 }
 
 /** `a < b`, `a <= b`, `a > b`, `a >= b`. */
@@ -163,7 +164,7 @@ export function relation(fn: string, holds: (order: number) => boolean) {
   return (a: CelValue, b: CelValue): CelResult => {
     const order = compare(a, b)
     if (!(order instanceof CelError)) return holds(order)
-    return order.message === 'no such overload' ? noSuchOverload(fn) : order
+    return order.message === 'no such overload' ? noSuchOverload(fn, a, b) : order
   }
 }
 
@@ -173,13 +174,13 @@ export function contains(a: CelValue, b: CelValue): CelResult {
     for (const element of b) if (equals(a, element)) return true
     return false
   }
-  return isMap(b) ? mapFind(b, a) !== undefined : noSuchOverload('@in')
+  return isMap(b) ? mapFind(b, a) !== undefined : noSuchOverload('@in', a, b)
 }
 
 /** `size(a)`. */
 export function size(a: CelValue): CelResult {
   if (typeof a === 'string') return runeCount(a)
   if (isList(a) || a instanceof Uint8Array) return a.length
-  if (a instanceof Optional || !isMap(a)) return noSuchOverload('size')
+  if (a instanceof Optional || !isMap(a)) return noSuchOverload('size', a)
   return sizeOf(a)
 }

@@ -169,8 +169,10 @@ export class Frame {
 }
 
 /** The error of a call whose arguments no overload takes. */
-export function noSuchOverload(name?: string): CelError {
-  return new CelError(name === undefined ? 'no such overload' : `no such overload: ${name}`)
+export function noSuchOverload(name?: string, ...operands: CelValue[]): CelError {
+  const error = new CelError(`no such overload${name ? `: ${name}` : ''}`)
+  error.operands = operands
+  return error
 }
 
 /**

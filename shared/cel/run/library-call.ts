@@ -36,7 +36,7 @@ function unaryBound(impl: Implementation, arg: Step, cost: CallCost): Step {
 
 function callOrFail(impl: Implementation, args: readonly CelValue[], frame: Frame): CelResult {
   const result = callWith(impl, args, frame)
-  return result === undefined ? noSuchOverload(impl.fn) : result
+  return result === undefined ? noSuchOverload(impl.fn, ...args) : result
 }
 
 function binaryBound(impl: Implementation, left: Step, right: Step, cost: CallCost): Step {
@@ -112,5 +112,5 @@ function dispatched(
     const result = callWith(candidate, args, frame)
     if (result !== undefined) return result
   }
-  return noSuchOverload(fn)
+  return noSuchOverload(fn, ...args)
 }

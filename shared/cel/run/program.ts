@@ -13,7 +13,13 @@ import {
 /** The result of a program with its value still a CEL value; `toJson` turns it into JSON. */
 export type RunResult =
   | { kind: 'value'; value: CelValue; cost: number }
-  | { kind: 'error'; message: string; code: 'evaluation' | 'cost' | 'pending'; cost: number }
+  | {
+      kind: 'error'
+      message: string
+      code: 'evaluation' | 'cost' | 'pending'
+      cost: number
+      operands?: CelError['operands']
+    }
 
 /** A planned expression. It holds no state of a run, so concurrent requests can share it. */
 export class Program {
@@ -54,7 +60,13 @@ export class Program {
         return { kind: 'value', value: elementsOf(value) ?? value, cost: frame.cost }
       }
       const code = frame.pending ? 'pending' : 'evaluation'
-      return { kind: 'error', message: value.message, code, cost: frame.cost }
+      return {
+        kind: 'error',
+        message: value.message,
+        code,
+        cost: frame.cost,
+        operands: value.operands,
+      }
     } catch (thrown) {
       if (nested && thrown instanceof BudgetStop) throw thrown
       return stopped(thrown, frame.cost)

@@ -41,7 +41,7 @@ function call(
   regex: Regex | ((pattern: string) => Regex | CelError),
   values: readonly CelValue[],
 ): CelResult {
-  if (!accepts(impl, values)) return noSuchOverload(impl.fn)
+  if (!accepts(impl, values)) return noSuchOverload(impl.fn, ...values)
   // The guard at `index` has established a string.
   const compiled = typeof regex === 'function' ? regex(values[index] as string) : regex
   if (compiled instanceof CelError) return compiled

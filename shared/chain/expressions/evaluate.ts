@@ -1,3 +1,4 @@
+import { serverWording, withOperandTypes } from '../../cel/release/wording.ts'
 import { type Activation, BUDGET_MESSAGE } from '../../cel/run/frame.ts'
 import type { RunResult } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
@@ -89,7 +90,7 @@ export class Evaluator {
         hasStarted = true
         const result = program.evaluateFor(parent, activation)
         this.#trace(variable, result)
-        return result
+        return result.kind === 'error' ? { ...result, message: serverWording(result) } : result
       },
     }
   }
@@ -100,7 +101,7 @@ export class Evaluator {
     this.traces.push(
       result.kind === 'value'
         ? { name, expression, value: previewOf(result.value), cost, place }
-        : { name, expression, error: result.message, cost, place },
+        : { name, expression, error: withOperandTypes(result), cost, place },
     )
   }
 }
@@ -114,5 +115,5 @@ function isOutOfBudget(result: RunResult, budget: Budget): boolean {
 
 function resultOf({ source }: AdmissionExpression, result: RunResult): CelResult {
   if (result.kind === 'value') return result.value
-  return new CelError(`expression '${source}' resulted in error: ${result.message}`)
+  return new CelError(`expression '${source}' resulted in error: ${serverWording(result)}`)
 }
