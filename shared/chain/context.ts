@@ -64,6 +64,7 @@ export interface AdmissionPlugin {
 export function forbiddenRequest(request: RequestAttributes, cause: string): StatusError {
   const { name, object, resource } = request
   const known = name || nameOf(object) || stringAt(object, 'metadata', 'generateName')
-  const unknown = object?.metadata === undefined ? 'Unknown/errorGettingName' : 'Unknown'
+  const unknown =
+    object !== null && object.metadata === undefined ? 'Unknown/errorGettingName' : 'Unknown'
   return forbidden(resource.gvr, known || unknown, cause)
 }
