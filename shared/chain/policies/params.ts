@@ -3,6 +3,8 @@ import { labelsIn, matchesLabels } from '../../policy/selector.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
 import { objectAt, stringAt } from '../fields.ts'
+import { NAMESPACES } from '../match.ts'
+import { resourceText } from '../status.ts'
 
 export interface ParamKind {
   /** `example.com/v1, Kind=Limits`, as the API server prints it. */
@@ -42,7 +44,7 @@ export function findParams(
   const name = stringAt(paramRef, 'name')
   const selector = objectAt(paramRef, 'selector')
   const found = name
-    ? [cluster.get(resource.gvr, namespace, name)].filter((each) => each !== undefined)
+    ? [named(resource, namespace, name, context)].filter((each) => each !== undefined)
     : cluster
         .list(resource.gvr, namespace)
         .filter((each) => matchesLabels(selector, labelsIn(each)))
@@ -53,6 +55,12 @@ export function findParams(
   const sought = `${resource.kind.gvk.kind} ${which}${namespace && ` in namespace ${namespace}`}`
   if (!cluster.isComplete) context.assume(`there is no ${sought}; give it if the cluster has one`)
   return { status: 'missing', sought }
+}
+
+/** Some namespaces exist without having been given. */
+function named({ gvr }: ServedResource, namespace: string, name: string, context: ChainContext) {
+  const isNamespace = resourceText(gvr) === NAMESPACES.resource
+  return isNamespace ? context.namespace(name) : context.cluster.get(gvr, namespace, name)
 }
 
 function scopeError({ isNamespaced }: ServedResource, namespace: string): string | undefined {
