@@ -6,6 +6,8 @@ import { runKyvernoChainsaw } from './kyverno.ts'
 import { runKyvernoCli } from './kyverno-cli.ts'
 import { runNotation } from './notation.ts'
 import { runSigstoreBundles } from './signatures.ts'
+import { runPolicyRules } from './vap.ts'
+import { runPolicyLibrary, runWholePolicyLibrary } from './vap-library.ts'
 import { runWebhooks } from './webhooks.ts'
 
 // Runs every suite over the folder of cases given by `--cases DIR`, printing one line per suite.
@@ -22,6 +24,9 @@ const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>
   'kyverno/chainsaw': runKyvernoChainsaw,
   'kyverno/cli': runKyvernoCli,
   'kyverno/webhooks': runWebhooks,
+  'vap/live/cases.jsonl': runPolicyRules,
+  'vap/live/library.jsonl': runPolicyLibrary,
+  'vap/live/library-all.jsonl': runWholePolicyLibrary,
   chain: runChain,
 }
 /** The most failures printed per suite; the totals include all. */
