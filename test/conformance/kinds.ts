@@ -30,6 +30,8 @@ interface Recorded {
 
 const ADMISSION = 'admissionregistration.k8s.io/v1'
 const EVERYTHING = [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*'] }]
+const FAILED =
+  "Validation failed for ValidatingAdmissionPolicy 'questions' with binding 'questions': "
 const RECORDER = { username: 'recorder', groups: ['system:masters', 'system:authenticated'] }
 
 /** Is shown the object at the point where the recording took it. */
@@ -115,12 +117,15 @@ async function observed(record: Recorded, definitions: JsonObject[]): Promise<Js
   const traces = result.steps.flatMap((step) => step.expressions ?? [])
   const answers = Object.keys(cel).map((text, index) => {
     const trace = traces.find(({ expression }) => expression === questions[index])
-    return [text, trace?.error ?? trace?.value ?? null]
+    // Only the warning has an error in the API server's words.
+    const start = `${FAILED}expression '${questions[index]}' resulted in error: `
+    const error = result.warnings.find((each) => each.startsWith(start))?.slice(start.length)
+    return [text, error ?? trace?.value ?? null]
   })
   return {
     code: result.status.code,
     message: result.status.message,
-    warnings: [...result.warnings],
+    warnings: result.warnings.filter((each) => !each.startsWith(FAILED)),
     seen: masked(record.from === 'answer' ? result.object : witnessed(result), object),
     cel: Object.fromEntries(answers),
   }
@@ -163,7 +168,7 @@ function policyOf(expressions: string[]): JsonObject[] {
     {
       ...common,
       kind: 'ValidatingAdmissionPolicyBinding',
-      spec: { policyName: 'questions', validationActions: ['Audit'] },
+      spec: { policyName: 'questions', validationActions: ['Warn'] },
     },
   ]
 }
