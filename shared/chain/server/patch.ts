@@ -29,7 +29,7 @@ export function readPatched(
 }
 
 function merged(live: JsonObject | null, { type, body }: RequestPatch, routed: RoutedRequest) {
-  const { kind } = routed.resource
+  const { kind, subresource } = routed.resource
   if (type === 'json') return jsonPatched(live ?? {}, body, routed)
   if (!isJsonObject(body)) {
     throw badRequest(`error decoding patch: ${cannotUnmarshal(body, 'map[string]interface {}')}`)
@@ -37,7 +37,11 @@ function merged(live: JsonObject | null, { type, body }: RequestPatch, routed: R
   if (type === 'apply' || live === null) {
     const { options } = routed.request
     const manager = stringAt(options, 'fieldManager') || 'kubectl'
-    return serverSideApply(live, body, kind, { manager, force: options?.force === true })
+    return serverSideApply(live, body, kind, {
+      manager,
+      force: options?.force === true,
+      subresource,
+    })
   }
   if (type === 'merge') return mergePatch(live, body)
   if (!routed.parent.kind.custom) return strategicMerge(live, body, kind.schema)
