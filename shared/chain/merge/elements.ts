@@ -1,10 +1,4 @@
-import {
-  canonicalJson,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-  stringifyJson,
-} from '../../json.ts'
+import { goJson, isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { fieldAt } from '../fields.ts'
 import { itemSchema, memberSchema } from './schema.ts'
@@ -61,7 +55,7 @@ export const KEYLESS = 'k:{}'
 function itemElement(value: JsonValue, list: TypeSchema): MergeElement {
   const schema = itemSchema(list)
   if (list.topology === 'set') {
-    const text = canonicalJson(value)
+    const text = goJson(value)
     return { id: `v:${text}`, step: `[=${text}]`, value, schema }
   }
   const keys = (list.keys ?? []).toSorted().flatMap((name) => {
@@ -69,5 +63,5 @@ function itemElement(value: JsonValue, list: TypeSchema): MergeElement {
     return key === undefined ? [] : [[name, key] as const]
   })
   const step = `[${keys.map(([name, key]) => `${name}=${stringifyJson(key)}`).join(',')}]`
-  return { id: `k:${canonicalJson(Object.fromEntries(keys))}`, step, value, schema }
+  return { id: `k:${goJson(Object.fromEntries(keys))}`, step, value, schema }
 }

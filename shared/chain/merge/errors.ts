@@ -14,3 +14,12 @@ export function printed(value: JsonValue | undefined): string {
   const keys = Object.keys(value).sort()
   return `map[${keys.map((key) => `${key}:${printed(value[key])}`).join(' ')}]`
 }
+
+/** The type of a value as Go's `%T` prints it, taking every number for an integer. */
+export function goTypeOf(value: JsonValue): string {
+  if (value === null) return '<nil>'
+  if (Array.isArray(value)) return '[]interface {}'
+  if (isJsonObject(value)) return 'map[string]interface {}'
+  if (typeof value === 'string') return 'string'
+  return typeof value === 'boolean' ? 'bool' : 'int64'
+}

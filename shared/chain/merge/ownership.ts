@@ -2,7 +2,7 @@ import { isJsonEqual, type JsonObject, type JsonValue, setOwn } from '../../json
 import { compareTexts } from '../../policy/types.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { fieldAt, objectAt } from '../fields.ts'
-import { assembled, elementsOf } from './elements.ts'
+import { assembled, elementsOf, type MergeElement } from './elements.ts'
 
 // A set of fields has the form of `fieldsV1`: a tree of element ids. A node is itself in the set
 // if it has no children, or the child `.`.
@@ -12,6 +12,11 @@ type FieldSet = JsonValue | undefined
 function isOwned(node: FieldSet): boolean {
   if (node === undefined) return false
   return fieldAt(node, '.') !== undefined || Object.keys(objectAt(node)).length === 0
+}
+
+/** Numeric keys sort by value: port 80 comes before port 443. */
+function sortKey(id: string): string {
+  return id.replace(/(?<=":|^v:)\d+/g, (digits) => digits.padStart(20, '0'))
 }
 
 /** The fields that a manager claims by applying this value. */
@@ -43,7 +48,8 @@ export function withoutAbandoned(
       { ...element, value: withoutAbandoned(element.value, element.schema, previous, claims) },
     ]
   })
-  return assembled(kept, value)
+  // What has lost its last element goes too, even if someone owns it.
+  return kept.length === 0 && elements.length > 0 ? null : assembled(kept, value)
 }
 
 /** The paths of the owned fields, and whether `next` gives each another value than `live`. */
@@ -55,15 +61,15 @@ export function ownedFields(
 ): { path: string; isChanged: boolean }[] {
   if (fields === undefined) return []
   const before = new Map(elementsOf(live, schema)?.map(({ id, value }) => [id, value]))
-  const elements = (elementsOf(next, schema) ?? []).sort((a, b) => compareTexts(a.id, b.id))
+  const elements = (elementsOf(next, schema) ?? []).sort((a, b) =>
+    compareTexts(sortKey(a.id), sortKey(b.id)),
+  )
   const own = elements
     .filter(({ id }) => isOwned(fieldAt(fields, id)))
-    .map(({ id, step, value, schema }) => {
-      const old = before.get(id)
-      const isWhole =
-        elementsOf(value, schema) === undefined || elementsOf(old, schema) === undefined
-      return { path: step, isChanged: old === undefined || (isWhole && !isJsonEqual(old, value)) }
-    })
+    .map((element) => ({
+      path: element.step,
+      isChanged: isReplaced(before.get(element.id), element),
+    }))
   const nested = elements.flatMap(({ id, step, value, schema }) =>
     ownedFields(before.get(id), value, schema, fieldAt(fields, id)).map((field) => ({
       ...field,
@@ -71,4 +77,12 @@ export function ownedFields(
     })),
   )
   return [...own, ...nested]
+}
+
+/** A map or list does not change by gaining or losing elements, which have owners of their own. */
+function isReplaced(old: JsonValue | undefined, { value, schema }: MergeElement): boolean {
+  if (old === undefined) return true
+  const sides = [old, value].filter((side) => side !== null).map((side) => elementsOf(side, schema))
+  const isWhole = sides.includes(undefined) || sides.every((elements) => elements?.length === 0)
+  return isWhole && !isJsonEqual(old, value)
 }

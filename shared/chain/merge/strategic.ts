@@ -3,7 +3,7 @@ import type { TypeSchema } from '../catalog.ts'
 import { fieldAt, listAt, withFields } from '../fields.ts'
 import { badRequest, type StatusError } from '../status.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
-import { mergeError, printed } from './errors.ts'
+import { goTypeOf, mergeError, printed } from './errors.ts'
 import { itemSchema, memberSchema } from './schema.ts'
 import { followsOrder, inPatchOrder, positionsIn } from './strategic-order.ts'
 
@@ -71,13 +71,18 @@ function newValue(value: JsonValue): Member {
   return withFields({}, Object.fromEntries(members))
 }
 
-function mergeOrdered(stored: Member, change: Member, order: JsonValue, list: TypeSchema): Member {
-  if (
-    !Array.isArray(order) ||
-    [stored, change].some((side) => side !== undefined && !Array.isArray(side))
-  ) {
-    throw badRequest('invalid patch format of setElementOrder list')
-  }
+function mergeOrdered(
+  stored: Member,
+  change: Member,
+  directive: JsonValue,
+  list: TypeSchema,
+): Member {
+  const misfit = [directive, stored, change].find(
+    (side) => side !== undefined && !Array.isArray(side),
+  )
+  if (misfit !== undefined)
+    throw mergeError(`expected a []interface {}, but received a ${goTypeOf(misfit)}`)
+  const order = listAt(directive)
   const written = listAt(change).filter((item) => !hasDirective(item))
   if (order.length > 0 && !followsOrder(written, order, list)) {
     throw mergeError(

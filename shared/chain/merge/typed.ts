@@ -1,10 +1,10 @@
 import { isJsonObject, type JsonValue } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { elementsOf, KEYLESS, type MergeElement } from './elements.ts'
-import { printed } from './errors.ts'
+import { goTypeOf, printed } from './errors.ts'
 import { itemSchema, memberSchema } from './schema.ts'
 
-const GO_TYPES = { string: 'string', numeric: 'float64', boolean: 'bool' }
+const GO_TYPES = { string: 'string', numeric: 'int64', boolean: 'bool' }
 
 /** Why an apply configuration does not fit its schema. Unlike decoding, this forgives no unknown field. */
 export function schemaMismatch(applied: JsonValue, schema: TypeSchema): string | undefined {
@@ -34,13 +34,6 @@ function scalarErrors(value: JsonValue, { scalar }: TypeSchema, path: string): s
     boolean: `boolean, got &{${printed(value)}}`,
   }
   return [`${path}: expected ${complaints[scalar]}`]
-}
-
-function goTypeOf(value: JsonValue): string {
-  if (Array.isArray(value)) return '[]interface {}'
-  if (isJsonObject(value)) return 'map[string]interface {}'
-  if (typeof value === 'string') return 'string'
-  return typeof value === 'boolean' ? 'bool' : 'float64'
 }
 
 function listErrors(list: JsonValue, schema: TypeSchema, path: string): string[] {
