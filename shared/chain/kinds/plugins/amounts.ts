@@ -41,7 +41,9 @@ export function plus(a: string, b: string): string {
   const sum = add(first, parsed(b))
   if (!(sum instanceof Quantity))
     throw internalError(`quantities ${a} and ${b} are too far apart to add`)
-  return quantityText(sum, a)
+  const text = quantityText(sum, a)
+  // Past the last suffix, only an exponent keeps the value.
+  return compareQuantities(parsed(text), sum) === 0 ? text : quantityText(sum, '1e0')
 }
 
 export function minus(a: string, b: string): string {

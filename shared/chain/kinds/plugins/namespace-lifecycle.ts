@@ -21,9 +21,7 @@ export const NAMESPACE_LIFECYCLE: AdmissionPlugin = {
     if (target === 'localsubjectaccessreviews.authorization.k8s.io') return undefined
     if (context.cluster.isComplete && !context.namespace(name)) throw notFound(NAMESPACES, name)
     const namespace = context.cluster.get(NAMESPACES, '', name)
-    const isTerminating =
-      stringAt(namespace, 'status', 'phase') === 'Terminating' ||
-      stringAt(namespace, 'metadata', 'deletionTimestamp') !== ''
+    const isTerminating = stringAt(namespace, 'status', 'phase') === 'Terminating'
     if (operation === 'CREATE' && isTerminating) throw terminating(request)
     return undefined
   },

@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../../json.ts'
 import { objectsAt } from '../../fields.ts'
-import { type Amounts, amountsAt, largestAmounts, totalAmounts } from './amounts.ts'
+import { type Amounts, amountsAt, largestAmounts, plus, totalAmounts } from './amounts.ts'
 
 /**
  * What a Pod needs at its peak, without overhead. An init container runs beside only the sidecars
@@ -8,16 +8,18 @@ import { type Amounts, amountsAt, largestAmounts, totalAmounts } from './amounts
  */
 export function podAmounts(pod: JsonObject, side: 'requests' | 'limits'): Amounts {
   const of = (container: JsonObject) => amountsAt(container, 'resources', side)
-  let sidecars: Amounts = new Map()
-  let start: Amounts = new Map()
+  const sidecars = new Map<string, string>()
+  const starts: Amounts[] = []
   for (const container of objectsAt(pod, 'spec', 'initContainers')) {
-    const together = totalAmounts([of(container), sidecars])
-    if (container.restartPolicy === 'Always') sidecars = together
-    else start = largestAmounts([start, together])
+    for (const [name, amount] of of(container)) {
+      const together = plus(amount, sidecars.get(name) ?? '0')
+      if (container.restartPolicy === 'Always') sidecars.set(name, together)
+      else starts.push(new Map([[name, together]]))
+    }
   }
   const running = totalAmounts([...objectsAt(pod, 'spec', 'containers').map(of), sidecars])
   return new Map([
-    ...largestAmounts([running, start]),
+    ...largestAmounts([running, ...starts]),
     ...amountsAt(pod, 'spec', 'resources', side),
   ])
 }

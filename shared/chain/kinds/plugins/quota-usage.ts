@@ -15,21 +15,43 @@ const COUNTED_BY_NAME = [
   'secrets',
   'services',
 ]
-const COMPUTE = ['cpu', 'memory', 'ephemeral-storage']
 /** A request for all devices of a class is charged as many as one claim can hold. */
 const DEVICES_PER_CLAIM = 32
 
-const CHARGES = new Map([
-  ['pods', podCharges],
-  ['services', serviceCharges],
-  ['persistentvolumeclaims', storageCharges],
-  ['resourceclaims.resource.k8s.io', deviceCharges],
+/** The resources that use up more than their count, and the names under which they do. */
+const METERS = new Map([
+  [
+    'pods',
+    {
+      charges: podCharges,
+      names:
+        /^(pods|((requests|limits)\.)?(cpu|memory|ephemeral-storage)|(requests\.)?hugepages-.*|requests\..*\/.*)$/,
+    },
+  ],
+  ['services', { charges: serviceCharges, names: /^services\.(loadbalancers|nodeports)$/ }],
+  [
+    'persistentvolumeclaims',
+    { charges: storageCharges, names: /^requests\.storage$|\.storageclass\.storage\.k8s\.io\// },
+  ],
+  [
+    'resourceclaims.resource.k8s.io',
+    { charges: deviceCharges, names: /\.deviceclass\.resource\.k8s\.io\/devices$/ },
+  ],
 ])
 
-/** What one object of a resource uses up, by the names that quotas have for it. */
+/** True when objects of this resource can be charged under this name of a quota. */
+export function isMetered(resource: string, name: string): boolean {
+  return countNames(resource).includes(name) || (METERS.get(resource)?.names.test(name) ?? false)
+}
+
+/** What one object uses up. Only the names that are metered count. */
 export function quotaUsage(resource: string, object: JsonObject): Amounts {
-  const usage = new Map([[`count/${resource}`, '1'], ...(CHARGES.get(resource)?.(object) ?? [])])
-  return COUNTED_BY_NAME.includes(resource) ? usage.set(resource, '1') : usage
+  const counts = countNames(resource).map((name): Charge => [name, '1'])
+  return new Map([...counts, ...(METERS.get(resource)?.charges(object) ?? [])])
+}
+
+function countNames(resource: string): string[] {
+  return [`count/${resource}`, ...(COUNTED_BY_NAME.includes(resource) ? [resource] : [])]
 }
 
 function podCharges(pod: JsonObject): Charge[] {
@@ -37,12 +59,11 @@ function podCharges(pod: JsonObject): Charge[] {
   const overhead = amountsAt(pod, 'spec', 'overhead')
   const charges: Charge[] = [['pods', '1']]
   for (const [name, amount] of totalAmounts([podAmounts(pod, 'requests'), overhead])) {
-    charges.push([`requests.${name}`, amount])
-    if (COMPUTE.includes(name) || name.startsWith('hugepages-')) charges.push([name, amount])
+    charges.push([`requests.${name}`, amount], [name, amount])
   }
   const limits = podAmounts(pod, 'limits')
   for (const [name, amount] of totalAmounts([limits, overhead])) {
-    if (COMPUTE.includes(name) && limits.has(name)) charges.push([`limits.${name}`, amount])
+    if (limits.has(name)) charges.push([`limits.${name}`, amount])
   }
   return charges
 }

@@ -17,7 +17,7 @@ import {
   totalAmounts,
 } from './amounts.ts'
 import { hasDeadline, isInScope } from './quota-scopes.ts'
-import { quotaUsage } from './quota-usage.ts'
+import { isMetered, quotaUsage } from './quota-usage.ts'
 import { containersOf, targetOf } from './requests.ts'
 
 const QUOTAS = { group: '', resource: 'resourcequotas' }
@@ -104,7 +104,7 @@ function whyExceeded(
     usageOf(request.oldObject),
     usageOf(request.object),
   ]
-  const names = [...hard.keys()].filter((name) => after.has(name)).sort()
+  const names = [...hard.keys()].filter((name) => isMetered(resource, name)).sort()
   const requested = new Map(names.map((name) => [name, minus(at(after, name), at(before, name))]))
   const growing = names.filter((name) => isPositive(at(requested, name)))
   const reported = amountsAt(quota, 'status', 'used')

@@ -78,25 +78,28 @@ function schedulingFields(request: RequestAttributes, scheduling: JsonObject): J
   return { nodeSelector: { ...own, ...required }, tolerations: withoutRedundant(tolerations) }
 }
 
+/** Drops each toleration that another covers for at least as long. */
 function withoutRedundant(tolerations: JsonObject[]): JsonObject[] {
   const distinct = [...new Map(tolerations.map((each) => [canonicalJson(each), each])).values()]
-  const kept = new Set(distinct)
-  for (const narrow of distinct) {
-    if (distinct.some((wide) => wide !== narrow && covers(wide, narrow) && kept.has(wide)))
-      kept.delete(narrow)
-  }
-  return [...kept]
+  const seconds = (each: JsonObject) => Number(each.tolerationSeconds ?? Number.MAX_VALUE)
+  const longest = new Map(
+    distinct.toSorted((a, b) => seconds(a) - seconds(b)).map((each) => [reachOf(each), each]),
+  )
+  return distinct.filter((narrow) =>
+    coveringReaches(narrow)
+      .map((reach) => longest.get(reach) ?? narrow)
+      .every((wide) => wide === narrow || seconds(wide) < seconds(narrow)),
+  )
 }
 
-function covers(wide: JsonObject, narrow: JsonObject): boolean {
-  const seconds = (each: JsonObject) => Number(each.tolerationSeconds ?? Number.POSITIVE_INFINITY)
-  const coversTaint =
-    wide.operator === 'Exists'
-      ? !wide.key || wide.key === narrow.key
-      : wide.key === narrow.key && narrow.operator === 'Equal' && wide.value === narrow.value
-  return (
-    coversTaint &&
-    (!wide.effect || wide.effect === narrow.effect) &&
-    (wide.effect !== 'NoExecute' || seconds(wide) >= seconds(narrow))
-  )
+/** Which taints a toleration is for. */
+function reachOf({ operator = '', key = '', value = '', effect = '' }: JsonObject): string {
+  return canonicalJson([operator, key, value, effect])
+}
+
+/** The API server compares values only if the narrower toleration spells out `Equal`. */
+function coveringReaches({ operator, key = '', value = '', effect = '' }: JsonObject): string[] {
+  const wider: JsonObject[] = [{ operator: 'Exists' }, { operator: 'Exists', key }]
+  if (operator === 'Equal') wider.push({ operator, key, value }, { key, value })
+  return wider.flatMap((each) => [reachOf(each), reachOf({ ...each, effect })])
 }

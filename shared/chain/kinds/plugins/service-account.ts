@@ -7,6 +7,7 @@ import {
 } from '../../context.ts'
 import { fieldAt, listAt, nameOf, objectsAt, stringAt } from '../../fields.ts'
 import { generatedName } from '../../generated.ts'
+import { StatusError } from '../../status.ts'
 import { annotationOf, containersOf, withSpec, written } from './requests.ts'
 import { mirrorPodFault, unlistedSecret } from './secret-references.ts'
 
@@ -42,12 +43,7 @@ export const SERVICE_ACCOUNT: AdmissionPlugin = {
     const pod = written(request, 'pods', 'CREATE')
     if (pod) check(pod, request, context)
     const debugged = written(request, 'pods/ephemeralcontainers', 'UPDATE')
-    if (debugged === undefined) return
-    const spec = {
-      serviceAccountName: stringAt(debugged, 'spec', 'serviceAccountName'),
-      ephemeralContainers: listAt(debugged, 'spec', 'ephemeralContainers'),
-    }
-    check({ spec }, request, context)
+    if (debugged) checkDebuggers(debugged, request, context)
   },
 }
 
@@ -61,6 +57,14 @@ function check(pod: JsonObject, request: RequestAttributes, context: ChainContex
     ? mirrorPodFault(pod)
     : unlistedSecret(pod, accountNamed(name, request, context))
   if (fault) throw forbiddenRequest(request, fault)
+}
+
+function checkDebuggers(pod: JsonObject, request: RequestAttributes, context: ChainContext): void {
+  const account = accountNamed(stringAt(pod, 'spec', 'serviceAccountName'), request, context)
+  const spec = { ephemeralContainers: listAt(pod, 'spec', 'ephemeralContainers') }
+  const message = unlistedSecret({ spec }, account)
+  // The API server does not turn this one into a 403.
+  if (message) throw new StatusError({ code: 500, reason: '', message })
 }
 
 function accountNamed(name: string, request: RequestAttributes, context: ChainContext): JsonObject {
