@@ -1,8 +1,9 @@
 import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
+import { objectAt } from '../fields.ts'
 import { elementsOf, isGranularList, isGranularObject, type MergeElement } from './elements.ts'
 import { mergeError } from './errors.ts'
-import { memberSchema } from './schema.ts'
+import { itemSchema, memberSchema } from './schema.ts'
 import { schemaMismatch } from './typed.ts'
 
 /**
@@ -19,15 +20,22 @@ export function structuredMerge(
   return mergeMembers(live, applied, schema)
 }
 
-/** The atomic lists, maps and structs that a configuration sets, such as `.spec.containers[0].args`. */
+/**
+ * The atomic lists, maps and structs that a configuration sets, such as `.spec.containers[0].args`.
+ * The API server looks inside these too, but only at declared fields: not at the entries of a map.
+ */
 export function atomicPaths(applied: JsonValue, schema: TypeSchema, path = ''): string[] {
-  if (schema.type === 'any' || schema.type === 'scalar') return []
-  const isList = Array.isArray(applied)
-  if (!isList && !isJsonObject(applied)) return []
-  const inner = elementsOf(applied, schema)?.flatMap((element, index) =>
-    atomicPaths(element.value, element.schema, path + (isList ? `[${index}]` : element.step)),
-  )
-  return inner ?? [path]
+  if (Array.isArray(applied)) {
+    const inner = applied.flatMap((item, index) =>
+      atomicPaths(item, itemSchema(schema), `${path}[${index}]`),
+    )
+    return isGranularList(applied, schema) ? inner : [path, ...inner]
+  }
+  const inner = Object.entries(objectAt(applied)).flatMap(([name, value]) => {
+    const field = schema.fields?.get(name)
+    return field ? atomicPaths(value, field, `${path}.${name}`) : []
+  })
+  return isJsonObject(applied) && schema.topology === 'atomic' ? [path, ...inner] : inner
 }
 
 /** `structuredMerge` for a configuration that is known to fit. */
