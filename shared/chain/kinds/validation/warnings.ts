@@ -44,7 +44,15 @@ export function* warningsAbout(
   if (template && (!old.isSet || isChanged)) yield* podWarnings(template)
   if (resource.kind.custom)
     yield* finalizerWarnings(metadata.at('finalizers'), before.at('finalizers'))
+  if (key === 'ingresses.networking.k8s.io' && !old.isSet) yield* ingressClassWarnings(object)
   yield* BY_KIND[key]?.(object) ?? []
+}
+
+function ingressClassWarnings(ingress: ObjectField): string[] {
+  const key = 'kubernetes.io/ingress.class'
+  const isAnnotated = ingress.at('metadata').at('annotations').key(key).isSet
+  if (!isAnnotated || ingress.at('spec').at('ingressClassName').isSet) return []
+  return [`annotation "${key}" is deprecated, please use 'spec.ingressClassName' instead`]
 }
 
 function finalizerWarnings(finalizers: ObjectField, old: ObjectField): string[] {
