@@ -8,6 +8,7 @@ import {
 import { nameOf, objectAt, stringAt } from '../../../fields.ts'
 import { NAMESPACES } from '../../../match.ts'
 import { fieldErrorText, invalid } from '../../../status.ts'
+import { TEMPLATE_PATHS } from '../../strategy/pod-spec.ts'
 import { containersOf, targetOf } from '../requests.ts'
 import { plural } from './check.ts'
 import {
@@ -20,17 +21,6 @@ import {
 } from './standard.ts'
 
 const PODS = { group: '', resource: 'pods' }
-const TEMPLATE = ['spec', 'template']
-const TEMPLATE_PATHS = new Map([
-  ['podtemplates', ['template']],
-  ['replicationcontrollers', TEMPLATE],
-  ['daemonsets.apps', TEMPLATE],
-  ['deployments.apps', TEMPLATE],
-  ['replicasets.apps', TEMPLATE],
-  ['statefulsets.apps', TEMPLATE],
-  ['jobs.batch', TEMPLATE],
-  ['cronjobs.batch', ['spec', 'jobTemplate', ...TEMPLATE]],
-])
 
 /** Holds Pods to the standards in their namespace's labels. Workloads only get warnings. */
 export const POD_SECURITY: AdmissionPlugin = {
@@ -39,7 +29,7 @@ export const POD_SECURITY: AdmissionPlugin = {
     const { object } = request
     if (object === null) return
     const target = targetOf(request)
-    const path = TEMPLATE_PATHS.get(target)
+    const path = TEMPLATE_PATHS[target]
     if (target === 'namespaces') checkNamespace(object, request, context)
     else if (target === 'pods' || target === 'pods/ephemeralcontainers')
       checkPod(object, request, context)
