@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../json.ts'
 import { nameOf, stringAt, withMetadata } from '../fields.ts'
 import { generatedName, generatedUid, timestampOf } from '../generated.ts'
+import { withDistinctOwners } from '../kinds/strategy/owners.ts'
 import { alreadyExists, badRequest, notFound, resourceText, StatusError } from '../status.ts'
 import { inNamespace } from './body.ts'
 import { attributesOf, type RoutedRequest } from './route.ts'
@@ -21,7 +22,11 @@ const SYSTEM_FIELDS = {
 /** Creates a decoded object. Returns the HTTP status. */
 export async function create(written: JsonObject, routed: RoutedRequest): Promise<number> {
   const { resource, namespace, stages, run } = routed
-  const sent = withMetadata(inNamespace(written, namespace), SYSTEM_FIELDS)
+  const sent = withDistinctOwners(
+    withMetadata(inNamespace(written, namespace), SYSTEM_FIELDS),
+    'sent',
+    run,
+  )
   await runMutation(stages, attributesOf(routed, 'CREATE', sent, null), run)
   const mutated = run.object ?? sent
   const isStored = resource.subresource === '' && resource.verbs.includes('get')

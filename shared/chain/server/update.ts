@@ -1,5 +1,6 @@
 import type { JsonObject } from '../../json.ts'
 import { nameOf, objectAt, stringAt, withMetadata } from '../fields.ts'
+import { withDistinctOwners } from '../kinds/strategy/owners.ts'
 import { scaleOf } from '../kinds/strategy/scale.ts'
 import { badRequest, conflict, notFound, resourceText } from '../status.ts'
 import { inNamespace, readBody } from './body.ts'
@@ -29,7 +30,7 @@ export async function update(routed: RoutedRequest): Promise<number> {
   const attempt = (stored: JsonObject) => {
     const live = resource.subresource === 'scale' ? scaleOf(stored, parent) : stored
     run.oldObject = withoutManagedFields(live)
-    return admit(wanted(live), run.oldObject, routed)
+    return admit(withDistinctOwners(wanted(live), 'sent', run), run.oldObject, routed)
   }
   await store(routed, () => untilUnchanged(first, routed, attempt))
   return 200

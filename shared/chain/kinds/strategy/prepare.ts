@@ -6,6 +6,7 @@ import { PREPARATIONS } from './by-kind.ts'
 import { copiedFrom, type Preparation } from './edit.ts'
 import { dropDisabledFields } from './gates.ts'
 import { withGeneration } from './generation.ts'
+import { withDistinctOwners } from './owners.ts'
 import { SUBRESOURCE_PREPARATIONS } from './subresources.ts'
 
 /**
@@ -20,7 +21,7 @@ export function prepareObject(request: RequestAttributes, context: ChainContext)
     : [resetStatus, dropDisabledFields, ofKind, withGeneration]
   return steps.reduce(
     (object, step) => step?.(object, request, context) ?? object,
-    request.object ?? {},
+    withDistinctOwners(request.object ?? {}, 'mutated', context),
   )
 }
 
