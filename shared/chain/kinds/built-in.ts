@@ -5,6 +5,7 @@ import { defaulter } from './defaults/apply.ts'
 import { decodeStruct } from './go/decode.ts'
 import { schemaOfType } from './go/schema.ts'
 import { typesOf } from './go/types.ts'
+import { withSharedLabels } from './strategy/workloads.ts'
 import { RESOURCES, TYPES } from './table.ts'
 
 /** Subresources that are younger than their kind, with the first minor version to serve them. */
@@ -43,7 +44,8 @@ function newKind(apiVersion: string, typeName: string): ServedKind {
     withDefaults(object, options) {
       if (gvk.group === GROUP_WITHOUT_DEFAULTS) return object
       const rewrite = options?.staysVersioned ? setDefaults : setDefaultsAndConvert
-      return decodeStruct(type, object, rewrite).object
+      const defaulted = decodeStruct(type, object, rewrite).object
+      return kind === 'Job' ? withSharedLabels(defaulted, object) : defaulted
     },
   }
 }

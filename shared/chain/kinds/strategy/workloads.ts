@@ -44,3 +44,11 @@ export const prepareDaemonSet: Preparation = (object, { oldObject }) => {
   }
   return withMetadata(object, { annotations })
 }
+
+/** Keeps the sharing that `createJob` looks for: defaulting by type makes a copy of every map. */
+export function withSharedLabels(defaulted: JsonObject, written: JsonObject): JsonObject {
+  if (fieldAt(written, 'metadata', 'labels')) return defaulted
+  return withMetadata(defaulted, {
+    labels: fieldAt(defaulted, 'spec', 'template', 'metadata', 'labels'),
+  })
+}
