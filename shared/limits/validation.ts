@@ -1,5 +1,5 @@
 /**
- * Field errors kept for one object. Some print a whole list for each of its items, so that the
- * message would otherwise grow with the square of the object.
+ * Field errors kept for one object. Each is hundreds of characters long, and three bytes of input
+ * can cause several.
  */
 export const MAX_FIELD_ERRORS = 200

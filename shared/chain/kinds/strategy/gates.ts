@@ -1,13 +1,16 @@
 import type { JsonObject } from '../../../json.ts'
-import { objectsAt, withFields } from '../../fields.ts'
+import { objectsAt, stringAt, withFields } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { type EditStep, editedAt, type Preparation } from './edit.ts'
 import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
 
 type Drop = (object: JsonObject) => JsonObject
 
-/** A feature gate, the minor version that turns it on by default, and what goes while it is off. */
-type Gate = readonly [name: string, since: number, drop: Drop]
+/**
+ * A feature gate, the minor version that turns it on by default, and what goes while it is off.
+ * Versions before `from` refuse the field instead.
+ */
+type Gate = readonly [name: string, since: number, drop: Drop, from?: number]
 
 const NOT_YET = Number.POSITIVE_INFINITY
 
@@ -26,6 +29,7 @@ const POD_SPEC_GATES: readonly Gate[] = [
   ['DynamicResourceAllocation', 34, without('claims', CONTAINER_LISTS, 'resources')],
   ['PodLevelResources', 34, without('resources')],
   ['ContainerRestartRules', 35, without('restartPolicyRules', CONTAINER_LISTS)],
+  ['ContainerRestartRules', 35, withoutRestartPolicies, 34],
   ['EnvFiles', 35, without('fileKeyRef', CONTAINER_LISTS, 'env', 'valueFrom')],
   ['HostnameOverride', 35, without('hostnameOverride')],
   ['ImageVolume', 35, withoutImageVolumes],
@@ -39,6 +43,7 @@ const POD_SPEC_GATES: readonly Gate[] = [
 ]
 
 const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
+  persistentvolumeclaims: [['CrossNamespaceVolumeDataSource', NOT_YET, withoutForeignSource]],
   'horizontalpodautoscalers.autoscaling': [
     [
       'HPAConfigurableTolerance',
@@ -60,8 +65,8 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
   const { minor } = context.cluster
   const dropAt =
     (path: readonly string[]) =>
-    (result: JsonObject, [name, since, drop]: Gate) => {
-      const dropped = minor < since ? editedAt(result, path, drop) : result
+    (result: JsonObject, [name, since, drop, from = 0]: Gate) => {
+      const dropped = minor >= from && minor < since ? editedAt(result, path, drop) : result
       if (dropped === result || (oldObject && editedAt(oldObject, path, drop) !== oldObject))
         return result
       context.assume(`the feature gate ${name} is off, so its fields are dropped`)
@@ -71,6 +76,19 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
   const template = TEMPLATE_PATHS[key]
   const result = (OBJECT_GATES[key] ?? []).reduce(dropAt([]), object)
   return template ? POD_SPEC_GATES.reduce(dropAt([...template, 'spec']), result) : result
+}
+
+function withoutRestartPolicies(spec: JsonObject): JsonObject {
+  const result = without('restartPolicy', ['containers', 'ephemeralContainers'])(spec)
+  return editedAt(result, ['initContainers'], (container) =>
+    container.restartPolicy === 'Always' ? container : without('restartPolicy')(container),
+  )
+}
+
+function withoutForeignSource(claim: JsonObject): JsonObject {
+  return stringAt(claim, 'spec', 'dataSourceRef', 'namespace')
+    ? without('dataSourceRef', 'spec')(claim)
+    : claim
 }
 
 function withoutStopSignal(container: JsonObject): JsonObject {

@@ -1,6 +1,7 @@
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { fieldAt, withMetadata } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
+import { differences } from './differences.ts'
 import { type Preparation, valueAt } from './edit.ts'
 
 const SPEC = ['spec']
@@ -43,7 +44,8 @@ export const withGeneration: Preparation = (object, { resource, oldObject }, { c
   }
   const counted = (each: JsonObject) =>
     paths?.map((path) => valueAt(each, path) ?? null) ?? { ...each, metadata: null }
-  if (isJsonEqual(counted(object), counted(oldObject))) return object
+  const [now, before] = [counted(object), counted(oldObject)]
+  if (paths ? !differences(before, now) : isJsonEqual(before, now)) return object
   return withMetadata(object, {
     generation: Number(fieldAt(oldObject, 'metadata', 'generation') ?? 0) + 1,
   })

@@ -5,13 +5,13 @@ import { editedAt, type Preparation, withValue } from './edit.ts'
 
 /** Stand-ins for what the API server draws at random, from its default ranges. */
 const CLUSTER_IPS = { IPv4: '10.0.0.10', IPv6: 'fd00::a' }
-const FIRST_NODE_PORT = 30_000
+export const NODE_PORTS = { first: 30_000, last: 32_767 }
 
 type Condition = (spec: JsonObject) => boolean
 
 const hasClusterIp: Condition = ({ type }) => type !== 'ExternalName'
 const isBalanced: Condition = ({ type }) => type === 'LoadBalancer'
-const hasNodePorts: Condition = (spec) => spec.type === 'NodePort' || isBalanced(spec)
+export const hasNodePorts: Condition = (spec) => spec.type === 'NodePort' || isBalanced(spec)
 const getsNodePorts: Condition = (spec) =>
   hasNodePorts(spec) && spec.allocateLoadBalancerNodePorts !== false
 export const hasHealthCheck: Condition = (spec) =>
@@ -118,7 +118,7 @@ function withAddresses(spec: JsonObject, old: JsonObject, context: ChainContext)
 
 function withNodePorts(spec: JsonObject): JsonObject {
   const taken = nodePortsOf(spec).add(spec.healthCheckNodePort)
-  let next = FIRST_NODE_PORT
+  let next = NODE_PORTS.first
   const draw = () => {
     while (taken.has(next)) next++
     return next++

@@ -18,7 +18,6 @@ const PROTECTED: Readonly<Record<string, readonly string[]>> = {
   'deployments.apps': ['metadata.labels'],
   'servicecidrs.networking.k8s.io': WRITTEN_METADATA,
   'admissionregistration.k8s.io': WRITTEN_METADATA,
-  'apiextensions.k8s.io': WRITTEN_METADATA,
   'apiregistration.k8s.io': WRITTEN_METADATA,
   'flowcontrol.apiserver.k8s.io': WRITTEN_METADATA,
   'resource.k8s.io': WRITTEN_METADATA,

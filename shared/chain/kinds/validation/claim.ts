@@ -1,7 +1,7 @@
 import { objectAt } from '../../fields.ts'
+import { differences } from '../strategy/differences.ts'
 import { copiedFrom } from '../strategy/edit.ts'
 import { amountOf } from '../strategy/pod-spec.ts'
-import { differences } from './differences.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsSubdomainErrors } from './names.ts'
 import { checkSelector } from './selector.ts'

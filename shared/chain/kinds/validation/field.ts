@@ -197,4 +197,9 @@ export class ObjectField {
 }
 
 /** The checks of one kind after its metadata. `old` is not set on creation. */
-export type KindCheck = (object: ObjectField, old: ObjectField, context: ChainContext) => void
+export type KindCheck = (
+  object: ObjectField,
+  old: ObjectField,
+  context: ChainContext,
+  isDryRun: boolean,
+) => void

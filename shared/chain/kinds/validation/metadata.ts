@@ -23,7 +23,6 @@ const NAME_RULES: Readonly<Record<string, TextRule>> = {
   services: dns1035Label,
   'apiregistration.k8s.io': pathSegmentErrors,
   'certificates.k8s.io': pathSegmentErrors,
-  'csidrivers.storage.k8s.io': pathSegmentErrors,
   'ipaddresses.networking.k8s.io': pathSegmentErrors,
   'poddisruptionbudgets.policy': pathSegmentErrors,
   'rbac.authorization.k8s.io': pathSegmentErrors,
@@ -76,7 +75,7 @@ export function checkAnnotations(annotations: ObjectField): void {
 }
 
 function checkOwners(owners: ObjectField): void {
-  let controller = ''
+  const controllers: string[] = []
   for (const item of owners.items) {
     const owner = item.movedTo(owners.path)
     const apiVersion = owner.at('apiVersion')
@@ -87,14 +86,14 @@ function checkOwners(owners: ObjectField): void {
     if (apiVersion.text === 'v1' && owner.at('kind').text === 'Event') {
       owner.invalid('/v1, Kind=Event is disallowed from being an owner')
     }
-    if (!owner.at('controller').isFilled) continue
-    const name = `${owner.at('kind').text}/${owner.at('name').text}`
-    if (controller === '') controller = name
-    else
-      owners.invalid(
-        `Only one reference can have Controller set to true. Found "true" in references for ${controller} and ${name}`,
-      )
+    if (owner.at('controller').isFilled)
+      controllers.push(`${owner.at('kind').text}/${owner.at('name').text}`)
   }
+  const [first, second] = controllers
+  if (second)
+    owners.invalid(
+      `Only one reference can have Controller set to true. Found "true" in references for ${first} and ${second}`,
+    )
 }
 
 function checkFinalizers(finalizers: ObjectField): void {

@@ -1,6 +1,6 @@
 import type { ChainContext } from '../../context.ts'
 import { objectAt } from '../../fields.ts'
-import { hasHealthCheck, isExternal } from '../strategy/service.ts'
+import { hasHealthCheck, hasNodePorts, isExternal, NODE_PORTS } from '../strategy/service.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from './names.ts'
 import { internal } from './printed.ts'
@@ -14,17 +14,18 @@ const MAX_AFFINITY_SECONDS = 86_400
 
 const isHeadless = (spec: ObjectField) => spec.at('clusterIP').text === 'None'
 
-export const checkService: KindCheck = (service, old, context) => {
+export const checkService: KindCheck = (service, old, context, isDryRun) => {
   const spec = service.at('spec')
   const type = spec.at('type')
   // Allocation comes first, and ends the request if it fails.
   if (type.text !== 'ExternalName' && !spec.passes(() => checkAddresses(spec))) return
+  if (!isDryRun && !spec.passes(() => checkNodePortRange(spec, old.at('spec'), context))) return
   const [address] = spec.at('clusterIPs').items
   const stored = old.at('spec').at('clusterIP')
   if (stored.isFilled && !address?.equals(stored))
     address?.invalid('may not change once set', spec.at('clusterIPs').value)
   if (!isHeadless(spec) && type.text !== 'ExternalName') spec.requireAll('ports')
-  if (isHeadless(spec) && ['LoadBalancer', 'NodePort'].includes(type.text))
+  if (isHeadless(spec) && hasNodePorts(objectAt(spec.value)))
     address?.invalid(`may not be set to 'None' for ${type.text} services`)
   if (type.text === 'ExternalName') checkExternalName(spec)
   checkPorts(spec.at('ports'))
@@ -32,7 +33,7 @@ export const checkService: KindCheck = (service, old, context) => {
   checkAffinity(spec)
   for (const ip of spec.at('externalIPs').items) ip.satisfies(ipErrors)
   type.oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')
-  checkNodePorts(spec, context)
+  checkNodePorts(spec)
   checkDistinctPorts(spec.at('ports'))
   checkBalancer(spec)
   checkTraffic(spec)
@@ -79,22 +80,30 @@ function checkAffinity(spec: ObjectField): void {
   seconds.ifSet?.invalid(`must be greater than 0 and less than ${MAX_AFFINITY_SECONDS}`)
 }
 
-function checkNodePorts(spec: ObjectField, context: ChainContext): void {
+/** Only a real allocation notices this: a dry run takes any number. */
+function checkNodePortRange(spec: ObjectField, old: ObjectField, context: ChainContext): void {
+  if (!hasNodePorts(objectAt(spec.value))) return
+  const { first, last } = NODE_PORTS
+  const portsOf = (each: ObjectField) =>
+    each.at('ports').items.flatMap((port) => port.at('nodePort').ifSet ?? [])
+  const held = new Set(portsOf(old).map(({ number }) => number))
+  const outside = portsOf(spec).find(
+    ({ number }) => !held.has(number) && (number < first || number > last),
+  )
+  if (outside === undefined) return
+  context.assume('the cluster has the default range of node ports')
+  outside.invalid(
+    `provided port is not in the valid range. The range of valid ports is ${first}-${last}`,
+  )
+}
+
+function checkNodePorts(spec: ObjectField): void {
   const seen = new Set<string>()
   for (const port of spec.at('ports').items.filter((each) => each.has('nodePort'))) {
     const node = port.at('nodePort')
     const key = `${node.number}/${port.at('protocol').text}`
     if (spec.at('type').text === 'ClusterIP')
       node.forbidden("may not be used when `type` is 'ClusterIP'")
-    else if (
-      spec.at('type').text !== 'ExternalName' &&
-      (node.number < 30_000 || node.number > 32_767)
-    ) {
-      context.assume(
-        `the cluster's range of node ports is not the default 30000-32767, and includes ${node.number}`,
-      )
-      checkPort(node)
-    }
     if (seen.has(key)) node.duplicate()
     seen.add(key)
   }

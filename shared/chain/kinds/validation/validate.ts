@@ -18,7 +18,7 @@ export function validateObject(request: RequestAttributes, context: ChainContext
   const object = new ObjectField(request.object)
   const old = new ObjectField(request.oldObject)
   checkMetadata(object.at('metadata'), old.at('metadata'), resource)
-  checkOf(resource)?.(object, old, context)
+  checkOf(resource)?.(object, old, context, request.dryRun)
   if (object.errors.length === 0 && resource.subresource === '') {
     for (const warning of warningsAbout(object, old, resource)) context.warn(warning)
   }

@@ -99,7 +99,7 @@ export function checkCountOrPercent(field: ObjectField): void {
 
 /** The number in `3` or `25%`; zero for any other text. */
 export function countOrPercent(field: ObjectField): number {
-  return field.number || Number(/^(\d+)%?$/.exec(field.text)?.[1] ?? 0)
+  return field.number || Number(/^(-?\d+)%?$/.exec(field.text)?.[1] ?? 0)
 }
 
 export function checkAtMostAll(field: ObjectField): void {

@@ -1,7 +1,7 @@
 import { nameOf, objectAt, objectsAt, stringAt } from '../../fields.ts'
+import { differences } from '../strategy/differences.ts'
 import { copiedFrom } from '../strategy/edit.ts'
 import { checkClaimSpec } from './claim.ts'
-import { differences } from './differences.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsLabelErrors } from './names.ts'
 import { checkTemplate } from './pod/spec.ts'
@@ -49,6 +49,7 @@ export const checkReplicationController: KindCheck = (object, _, { cluster }) =>
 export const checkDaemonSet: KindCheck = (object, old, { cluster }) => {
   const spec = object.at('spec')
   const selector = spec.at('selector')
+  checkSelectorKept(spec, old)
   if (spec.passes(() => checkSelector(selector))) checkSelects(spec)
   if (!selector.isFilled) selector.ifSet?.invalid('empty selector is invalid for daemonset')
   checkTemplate(spec.at('template'), cluster.minor)
@@ -56,7 +57,6 @@ export const checkDaemonSet: KindCheck = (object, old, { cluster }) => {
   spec.at('minReadySeconds').nonNegative()
   checkDaemonSetStrategy(spec.at('updateStrategy'))
   spec.at('revisionHistoryLimit').nonNegative()
-  checkSelectorKept(spec, old)
 }
 
 const MUTABLE_IN_SET = [

@@ -20,6 +20,8 @@ export const checkDefinition: KindCheck = (definition, old, { cluster }) => {
   checkNames(names)
   if (old.isSet) checkUpdate(definition, old)
   for (const schema of schemasOf(spec)) checkDefinedSchema(schema, cluster.minor)
+  const stored = definition.at('status').at('storedVersions')
+  if (!stored.isFilled) stored.invalid('must have at least one stored version')
   if (!old.isSet && /(^|\.)(k8s|kubernetes)\.io$/.test(group.text)) {
     metadata
       .at('annotations')
@@ -56,7 +58,7 @@ function checkNames(names: ObjectField): void {
   for (const name of names.at('categories').items) name.satisfies(dns1035Label)
 }
 
-function kindErrors(kind: string): string[] {
+export function kindErrors(kind: string): string[] {
   return dns1035Label(kind.toLowerCase()).map(
     (error) => `may have mixed case, but should otherwise match: ${error}`,
   )

@@ -113,12 +113,12 @@ function checkSize(field: ObjectField, noun: string, least?: JsonValue, most?: J
 /** `anyOf`, `oneOf`, `allOf` and `not`. Where no alternative fits, the errors of the first are shown. */
 function checkCombinations({ field, schema }: SchemaNode): void {
   const must = (what: string) => field.movedTo('').invalid(`${quoted(field.path)} must ${what}`, '')
-  const [anyOf, oneOf, allOf] = [tried('anyOf'), tried('oneOf'), tried('allOf')]
-  function tried(keyword: string) {
+  const tried = (keyword: string) => {
     const errors = objectsAt(schema, keyword).map((branch) => errorsUnder(branch, field))
     const valid = errors.filter(({ length }) => length === 0).length
     return { errors, valid, isFailed: errors.length > 0 && valid === 0 }
   }
+  const [anyOf, oneOf, allOf] = [tried('anyOf'), tried('oneOf'), tried('allOf')]
   if (anyOf.isFailed) {
     must('validate at least one schema (anyOf)')
     field.adopt(anyOf.errors[0] ?? [])

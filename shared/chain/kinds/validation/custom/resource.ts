@@ -5,6 +5,7 @@ import type { FieldError } from '../../../status.ts'
 import { valueAt } from '../../strategy/edit.ts'
 import { type KindCheck, ObjectField } from '../field.ts'
 import { checkObjectMeta, pathSegmentErrors } from '../metadata.ts'
+import { kindErrors } from './definition.ts'
 import {
   childNodes,
   EMBEDDED,
@@ -85,9 +86,13 @@ function checkReplicas(object: ObjectField, scale: JsonObject): void {
 function checkEmbedded({ field, schema }: SchemaNode): void {
   if (!schema[EMBEDDED] || !isJsonObject(field.value)) return
   for (const member of [field.at('apiVersion'), field.at('kind')]) {
-    if (!member.isSet) member.missing('must not be empty')
+    if (!member.isSet) member.missing()
     else if (member.value === '') member.invalid('must not be empty')
   }
+  const version = field.at('apiVersion')
+  if (version.text.split('/').length > 2)
+    version.invalid(`unexpected GroupVersion string: ${version.text}`)
+  field.at('kind').ifFilled?.satisfies(kindErrors)
   // An embedded object needs no name.
   checkObjectMeta(
     field.at('metadata').holding({ name: 'any', ...objectAt(field.value, 'metadata') }),

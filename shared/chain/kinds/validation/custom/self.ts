@@ -1,10 +1,11 @@
 import { fromBase64 } from '../../../../bytes.ts'
-import { parseDuration, parseTimestamp } from '../../../../cel/library/time.ts'
+import { parseTimestamp } from '../../../../cel/library/time.ts'
 import type { TypeName } from '../../../../cel/types.ts'
 import { CelError, type CelResult, type CelValue, double } from '../../../../cel/values.ts'
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../../../json.ts'
 import { fieldAt, listAt, objectAt, stringAt } from '../../../fields.ts'
 import { EMBEDDED, INT_OR_STRING, itemKey, LIST_TYPE, memberSchema } from './node.ts'
+import { durationOf } from './strings.ts'
 
 // The type and the value that `self` has in a validation rule.
 
@@ -30,7 +31,7 @@ const FORMATS = new Map<string, { type: TypeName; parse(text: string): CelResult
     { type: 'google.protobuf.Timestamp', parse: (text) => parseTimestamp(`${text}T00:00:00Z`) },
   ],
   ['date-time', { type: 'google.protobuf.Timestamp', parse: parseTimestamp }],
-  ['duration', { type: 'google.protobuf.Duration', parse: parseDuration }],
+  ['duration', { type: 'google.protobuf.Duration', parse: durationOf }],
 ])
 
 const TEXT = { type: 'string' }

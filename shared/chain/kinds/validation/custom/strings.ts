@@ -1,6 +1,9 @@
 import { NAMED_FORMATS } from '../../../../cel/library/named-formats.ts'
+import { parseDuration } from '../../../../cel/library/time.ts'
 import { compileRegex } from '../../../../cel/regex/engine.ts'
+import { SECOND } from '../../../../cel/time-text.ts'
 import type { Regex } from '../../../../cel/types.ts'
+import { Duration } from '../../../../cel/values.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { stringAt } from '../../../fields.ts'
 import { isCidr, isIp } from '../values.ts'
@@ -12,11 +15,11 @@ const named = (name: string): [string, Format] => [
   (text) => !NAMED_FORMATS.get(name)?.validate(text).length,
 ]
 
-/** The checks of `duration`, `email` and `hostname` are looser than the API server's. */
+/** The checks of `email` and `hostname` are looser than the API server's. */
 const FORMATS = new Map<string, Format>([
   ...['byte', 'date', 'datetime', 'uri', 'uuid'].map(named),
   ['cidr', isCidr],
-  ['duration', (text) => /\d/.test(text)],
+  ['duration', (text) => durationOf(text) !== undefined],
   ['email', (text) => /.@./.test(text)],
   ['hostname', (text) => /^[^\s_/:@!]+$/.test(text)],
   ['ipv4', (text) => isIp(text) && text.includes('.')],
@@ -26,6 +29,28 @@ const FORMATS = new Map<string, Format>([
 /** Undefined for a format that is not checked. */
 export function formatOf(schema: JsonObject): Format | undefined {
   return FORMATS.get(stringAt(schema, 'format').replaceAll('-', ''))
+}
+
+const UNITS: readonly [RegExp, bigint][] = [
+  [/^(ns$|nano)/, 1n],
+  [/^([uµ]s$|micro)/, 1000n],
+  [/^(ms$|milli)/, 1_000_000n],
+  [/^(s$|sec)/, SECOND],
+  [/^(m$|min)/, 60n * SECOND],
+  [/^(hr?$|hour)/, 3600n * SECOND],
+  [/^(d$|day)/, 86_400n * SECOND],
+  [/^(wk?$|week)/, 604_800n * SECOND],
+]
+
+/** A duration as Go writes it, or in words such as `2 days`. */
+export function durationOf(text: string): Duration | undefined {
+  const parsed = parseDuration(text)
+  if (parsed instanceof Duration) return parsed
+  const parts = [...text.toLowerCase().matchAll(/(\d{1,18})\s*([a-zµ]+)/g)].flatMap(
+    ([, count = '', word = '']) =>
+      UNITS.filter(([unit]) => unit.test(word)).map(([, ns]) => BigInt(count) * ns),
+  )
+  return parts.length > 0 ? new Duration(parts.reduce((sum, part) => sum + part)) : undefined
 }
 
 const patterns = new WeakMap<JsonObject, Regex | string>()

@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../../../json.ts'
 import { objectAt } from '../../../fields.ts'
+import { differences } from '../../strategy/differences.ts'
 import { editedAt } from '../../strategy/edit.ts'
 import { CONTAINER_LISTS, qosClassOf } from '../../strategy/pod-spec.ts'
-import { differences } from '../differences.ts'
 import type { KindCheck, ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
 import {
@@ -25,9 +25,7 @@ export const checkPod: KindCheck = (pod, old, { cluster }) => {
     checkSpecUpdate(spec, old.at('spec'))
     return
   }
-  spec
-    .at('ephemeralContainers')
-    .ifFilled?.forbidden('cannot be set on create; use the ephemeralcontainers updates instead')
+  spec.at('ephemeralContainers').ifFilled?.forbidden('cannot be set on create')
   if (spec.has('schedulingGates'))
     spec
       .at('nodeName')

@@ -1,11 +1,9 @@
 import type { ObjectField } from '../field.ts'
 import { dnsLabelErrors, labelValueErrors, qualifiedNameErrors } from '../names.ts'
-import { internal } from '../printed.ts'
 import { checkOperator, checkSelector } from '../selector.ts'
 
-const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution'
+export const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution'
 const PREFERRED = 'preferredDuringSchedulingIgnoredDuringExecution'
-const TOLERATION = { Key: '', Operator: '', Value: '', Effect: '', TolerationSeconds: null }
 
 export function checkAffinity(affinity: ObjectField): void {
   const node = affinity.at('nodeAffinity')
@@ -104,10 +102,7 @@ export function checkToleration(toleration: ObjectField): void {
   const errors = ['', 'Equal'].includes(operator.text) ? labelValueErrors(value.text) : []
   if (errors.length > 0) operator.invalid(errors.join(';'), value.text)
   if (operator.text === 'Exists' && value.isFilled) {
-    operator.invalid(
-      "value must be empty when `operator` is 'Exists'",
-      internal(toleration.value, TOLERATION),
-    )
+    operator.invalid("value must be empty when `operator` is 'Exists'", value.text)
   }
   effect.ifFilled?.oneOf('NoSchedule', 'PreferNoSchedule', 'NoExecute')
 }

@@ -1,11 +1,15 @@
 import { canonicalJson, type JsonObject } from '../../../../json.ts'
 import { objectAt } from '../../../fields.ts'
+import { differences } from '../../strategy/differences.ts'
 import { editedAt } from '../../strategy/edit.ts'
-import { differences } from '../differences.ts'
 import type { ObjectField } from '../field.ts'
-import { sortedMap } from '../printed.ts'
+import { internal, sortedMap } from '../printed.ts'
+import { MAX_INT32 } from '../values.ts'
+import { REQUIRED } from './scheduling.ts'
 
 const LISTS = ['containers', 'initContainers']
+const REQUIREMENT = { Key: '', Operator: '', Values: null }
+const NODE_TERM = { MatchExpressions: REQUIREMENT, MatchFields: REQUIREMENT }
 const UPDATABLE = [
   '`spec.containers[*].image`',
   '`spec.initContainers[*].image`',
@@ -22,6 +26,7 @@ export function checkSpecUpdate(spec: ObjectField, old: ObjectField): void {
     return
   }
   const [deadline, before] = [spec.at('activeDeadlineSeconds'), old.at('activeDeadlineSeconds')]
+  if (!deadline.passes(() => deadline.between(0, MAX_INT32))) return
   if (before.isSet && deadline.number > before.number) {
     deadline.invalid('must be less than or equal to previous value')
     return
@@ -31,22 +36,41 @@ export function checkSpecUpdate(spec: ObjectField, old: ObjectField): void {
   checkTolerationsKept(spec.at('tolerations'), old.at('tolerations'))
   checkNoNewGates(spec.at('schedulingGates'), old.at('schedulingGates'))
   const isGated = old.has('schedulingGates')
-  const selector = spec.at('nodeSelector')
-  if (
-    isGated &&
-    old.at('nodeSelector').entries.some(([key, value]) => !value.equals(selector.key(key)))
-  ) {
-    selector.invalid(
-      'only additions to spec.nodeSelector are allowed (no mutations or deletions)',
-      sortedMap(selector.value),
-    )
-  }
+  if (isGated) checkNarrowed(spec, old)
   const changes = differences(fixedPart(old, isGated), fixedPart(spec, isGated))
   if (changes)
     spec.forbidden(`pod updates may not change fields other than ${UPDATABLE}\n${changes}`)
 }
 
 /** While a Pod waits at a scheduling gate, its choice of nodes may still be narrowed. */
+function checkNarrowed(spec: ObjectField, old: ObjectField): void {
+  const selector = spec.at('nodeSelector')
+  if (old.at('nodeSelector').entries.some(([key, value]) => !value.equals(selector.key(key)))) {
+    selector.invalid(
+      'only additions to spec.nodeSelector are allowed (no mutations or deletions)',
+      sortedMap(selector.value),
+    )
+  }
+  const termsOf = (each: ObjectField) =>
+    each.at('affinity').at('nodeAffinity').at(REQUIRED).at('nodeSelectorTerms')
+  const [terms, stored] = [termsOf(spec), termsOf(old)]
+  if (stored.isFilled && terms.size !== stored.size) {
+    terms.invalid(
+      'no additions/deletions to non-empty NodeSelectorTerms list are allowed',
+      internal(terms.value, NODE_TERM),
+    )
+    return
+  }
+  for (const [before, term] of stored.pairedWith(terms)) {
+    const pairs = before.keys.flatMap((list) => before.at(list).pairedWith(term.at(list)))
+    if (pairs.every(([was, is]) => was.equals(is))) continue
+    term.invalid(
+      'only additions are allowed (no mutations or deletions)',
+      internal(term.value, NODE_TERM),
+    )
+  }
+}
+
 function fixedPart({ value }: ObjectField, isGated: boolean): JsonObject {
   return {
     ...editedAt(objectAt(value), [LISTS], (container) => ({ ...container, image: null })),

@@ -41,6 +41,10 @@ export function* podWarnings(pod: ObjectField): Iterable<string> {
   for (const [key, { path }] of spec.at('nodeSelector').entries) {
     if (NODE_LABELS.has(key)) yield `${path}: ${NODE_LABELS.get(key)}`
   }
+  for (const constraint of spec.at('topologySpreadConstraints').items) {
+    if (!constraint.has('labelSelector'))
+      yield `${constraint.path}.labelSelector: a null labelSelector results in matching no pod`
+  }
   const critical = annotations.key('scheduler.alpha.kubernetes.io/critical-pod')
   if (critical.isSet)
     yield `${critical.path}: non-functional in v1.16+; use the "priorityClassName" field instead`
@@ -56,6 +60,23 @@ export function* podWarnings(pod: ObjectField): Iterable<string> {
   for (const container of containersOf(spec)) {
     if (annotations.isSet) yield* profileWarnings(container, pod)
     yield* containerWarnings(container)
+  }
+  yield* portWarnings(containersOf(spec).flatMap((container) => container.at('ports').items))
+}
+
+function* portWarnings(ports: readonly ObjectField[]): Iterable<string> {
+  const [byNumber, byName] = [new Map<string, string>(), new Map<string, string>()]
+  for (const port of ports) {
+    const key = ['containerPort', 'protocol', 'hostIP', 'hostPort']
+      .map((member) => port.at(member).value)
+      .join()
+    if (byNumber.has(key)) yield `${port.path}: duplicate port definition with ${byNumber.get(key)}`
+    else byNumber.set(key, port.path)
+    const name = port.at('name').text
+    const first = byName.get(name)
+    if (first)
+      yield `${port.path}: duplicate port name ${quoted(name)} with ${first}, services and probes that select ports by name will use ${first}`
+    else if (name) byName.set(name, port.path)
   }
 }
 
@@ -102,7 +123,9 @@ function* containerWarnings(container: ObjectField): Iterable<string> {
   const seen = new Set<string>()
   for (const variable of container.at('env').items) {
     const name = variable.at('name').text
-    if (seen.has(name))
+    const value = variable.at('value').text
+    const isExtended = value.includes(`$(${name})`) && value !== `$(${name})`
+    if (seen.has(name) && !isExtended)
       yield `${variable.path}: hides previous definition of ${quoted(name)}, which may be dropped when using apply`
     seen.add(name)
   }

@@ -1,7 +1,7 @@
 import { type JsonValue, stringifyJson } from '../../../json.ts'
 import { changesBetween } from '../../changes.ts'
 import type { ObjectChange } from '../../trace.ts'
-import { compareAmounts } from '../strategy/pod-spec.ts'
+import { compareAmounts } from './pod-spec.ts'
 
 const QUANTITY_PATH =
   /(^|\.)(resources\.(limits|requests)[.[]|overhead[.[]|(emptyDir\.sizeLimit|resourceFieldRef\.divisor)$)/
@@ -22,5 +22,10 @@ export function differences(old: JsonValue, now: JsonValue): string {
 }
 
 function isRespelled({ path, before, after }: ObjectChange): boolean {
-  return Boolean(before && after) && QUANTITY_PATH.test(path) && compareAmounts(before, after) === 0
+  return (
+    typeof before === 'string' &&
+    typeof after === 'string' &&
+    QUANTITY_PATH.test(path) &&
+    compareAmounts(before, after) === 0
+  )
 }
