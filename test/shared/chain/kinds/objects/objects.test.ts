@@ -1,0 +1,122 @@
+import { describe, expect, test } from 'vitest'
+import type { JsonObject } from '#shared/json.ts'
+import { MAX_FIELD_ERRORS } from '#shared/limits/validation.ts'
+import { play } from '../../play.ts'
+import { ADMIN, type Edits, edited, OVENS, sample } from './samples.ts'
+import { type ObjectRow, TABLES } from './tables.ts'
+
+const SCALE = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata: { name: 'shop' } }
+
+async function outcomeOf(row: Omit<ObjectRow, 'name'>, minor?: number) {
+  const base = sample(row.of, 'shop')
+  const send = (request: object) =>
+    play(row.of === 'oven' ? [OVENS] : [], { user: ADMIN, ...request }, { minor })
+  const created = await send({ object: edited(base, row.with) })
+  if (row.update === undefined) return created
+  expect(created.status.message).toBe('')
+  const stored = { ...created.object, apiVersion: base.apiVersion! }
+  const object = edited(row.via === 'scale' ? SCALE : stored, row.update)
+  return send({ operation: 'UPDATE', subresource: row.via, stored, object })
+}
+
+describe.each(TABLES)('$topic', ({ rows }) => {
+  test.each(rows)('$name', async (row) => {
+    const { status, warnings, object } = await outcomeOf(row)
+    if (row.refused)
+      expect(status).toMatchObject({ code: 422, message: expect.stringContaining(row.refused) })
+    else expect(status.message).toBe('')
+    expect(warnings).toEqual((row.warns ?? []).map((text) => expect.stringContaining(text)))
+    for (const [path, value] of Object.entries(row.has ?? {})) {
+      if (value === null) expect(object).not.toHaveProperty(path)
+      else expect(object).toHaveProperty(path, value)
+    }
+  })
+})
+
+function update(stored: JsonObject, edits: Edits, subresource?: string) {
+  return play([], { operation: 'UPDATE', subresource, stored, object: edited(stored, edits) })
+}
+
+describe('what depends on the cluster', () => {
+  const gated = { 'spec.hostnameOverride': 'shop' }
+
+  test('a dropped field is an assumption, until a version has its feature', async () => {
+    expect((await outcomeOf({ of: 'pod', with: gated })).assumptions.join()).toContain(
+      'HostnameOverride is off',
+    )
+    expect((await outcomeOf({ of: 'pod', with: gated }, 35)).object).toHaveProperty(
+      'spec.hostnameOverride',
+    )
+  })
+
+  test('a stored object keeps the feature that it uses', async () => {
+    const result = await update(
+      edited(sample('pod', 'shop'), { ...gated, 'metadata.uid': 'one' }),
+      {},
+    )
+    expect(result).toMatchObject({
+      verdict: 'admitted',
+      object: { spec: { hostnameOverride: 'shop' } },
+    })
+  })
+
+  test.each([
+    [31, { 'spec.containers.0.env': [{ name: '1st' }] }, 'must not start with a digit'],
+    [33, { 'spec.containers.0.restartPolicy': 'Never' }, 'may not be set for non-init containers'],
+  ])('1.%i still refuses %j', async (minor, edits, message) => {
+    expect((await outcomeOf({ of: 'pod', with: edits }, minor)).status.message).toContain(message)
+  })
+
+  test('a node port is in the default range, unless the Service has it already', async () => {
+    const object = edited(sample('loadBalancer', 'shop'), { 'spec.ports.0.nodePort': 80 })
+    const { status, assumptions } = await play([], { object })
+    expect(status.message).toContain('The range of valid ports is 30000-32767')
+    expect(assumptions).toContain('the cluster has the default range of node ports')
+    expect((await update(object, {})).verdict).toBe('admitted')
+  })
+
+  test('an object that is being deleted takes no new finalizer', async () => {
+    const stored = edited(sample('configMap', 'shop'), {
+      'metadata.deletionTimestamp': '2025-01-01T00:00:00Z',
+    })
+    const { status } = await update(stored, { 'metadata.finalizers.1': 'example.com/late' })
+    expect(status.message).toContain('found new finalizers []string{"example.com/late"}')
+  })
+
+  test.each([
+    ['removed', { 'spec.ephemeralContainers': null }],
+    ['changed', { 'spec.ephemeralContainers.0.image': 'b' }],
+  ])('an ephemeral container may not be %s', async (verb, edits) => {
+    const stored = edited(sample('pod', 'shop'), {
+      'spec.ephemeralContainers': [{ name: 'a', image: 'a' }],
+    })
+    expect((await update(stored, edits, 'ephemeralcontainers')).status.message).toContain(
+      `"a" may not be ${verb}`,
+    )
+  })
+})
+
+describe('bounds', () => {
+  test('the list of errors has an end', async () => {
+    const { status } = await outcomeOf({
+      of: 'pod',
+      with: { 'spec.containers': Array(MAX_FIELD_ERRORS).fill({}) },
+    })
+    expect(status.details?.causes).toHaveLength(MAX_FIELD_ERRORS)
+  })
+
+  test('a rule that costs too much refuses, and is the last to run', async () => {
+    const rules = [{ rule: 'self[0].contains(self[0])' }, { rule: 'false' }]
+    const path = 'spec.versions.0.schema.openAPIV3Schema.properties.rolls.x-kubernetes-validations'
+    const object = {
+      apiVersion: 'bakery.example/v1',
+      kind: 'Tray',
+      metadata: { name: 'a' },
+      rolls: ['x'.repeat(20_000)],
+    }
+    const { status } = await play([edited(sample('definition', ''), { [path]: rules })], { object })
+    expect(status.details?.causes).toMatchObject([
+      { message: expect.stringContaining('call cost exceeds limit') },
+    ])
+  })
+})
