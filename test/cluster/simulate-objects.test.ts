@@ -1,0 +1,82 @@
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { createDevCertificates } from '#functions/local/tls.ts'
+import {
+  type Edits,
+  edited,
+  OVENS,
+  SAMPLES,
+  sample,
+  spoilings,
+} from '#test/shared/chain/kinds/objects/samples.ts'
+import { TABLES } from '#test/shared/chain/kinds/objects/tables.ts'
+import { startApiServer } from './parts/control-plane.ts'
+import { MISSING } from './parts/programs.ts'
+import { twins } from './parts/twins.ts'
+import { Workspace } from './parts/workspace.ts'
+
+/** The paths where the API server has a rule or a warning that the chain does not model, by sample. */
+const UNMODELLED: Record<string, Record<string, RegExp>> = {
+  fullPod: {
+    'a warning about preferred label values': /preference.*values\.0$/,
+    'a key that is merged into a selector twice': /matchLabelKeys$/,
+    'warnings about overlapping and empty projections':
+      /(secret|downwardAPI)\.items$|sources\.\d(\.\w+)?$/,
+    'the name of the claim of an ephemeral volume': /volumes\.7\.name$/,
+  },
+  loadBalancer: { 'the message names a drawn node port': /^spec\.ports$/ },
+  definition: {
+    'further errors about versions and schemas': /^spec\.versions($|.*\.(name|type|rule)$)/,
+  },
+  signingRequest: { 'the spec is not validated': /^spec/ },
+}
+
+describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', () => {
+  let workspace: Workspace
+  let both: Awaited<ReturnType<typeof twins>>
+  let count = 0
+
+  beforeAll(async () => {
+    workspace = new Workspace()
+    const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+    const { send } = await startApiServer(workspace, tls, ['--allow-privileged'])
+    both = await twins(send, [OVENS])
+    await both.store(OVENS)
+    await vi.waitFor(() => both.store(sample('oven', 'first')), { timeout: 60_000 })
+    await both.store(sample('serviceAccount', 'default'))
+  })
+  afterAll(() => workspace.close())
+
+  describe.each(TABLES)('$topic', ({ rows }) => {
+    test.each(rows)('$name', async (row) => {
+      const base = sample(row.of, `row-${count++}`)
+      const object = edited(base, row.with)
+      if (row.update) await both.store(object)
+      const { real, simulated } = await (row.update
+        ? both.update({ ...object, apiVersion: base.apiVersion! }, row.update, row.via)
+        : both.create(object))
+      expect(simulated).toEqual(real)
+      expect(real.code >= 300).toBe(row.refused !== undefined)
+    })
+  })
+
+  test.each(Object.keys(SAMPLES))(
+    'every value of %s is spoiled, on creation and on update',
+    async (key) => {
+      const object = sample(key, `spoiled-${count++}`)
+      const gaps = Object.values(UNMODELLED[key] ?? {})
+      const compare = async (send: (edits: Edits) => ReturnType<typeof both.create>) => {
+        for (const edits of [{}, ...spoilings(object)]) {
+          const { real, simulated } = await send(edits)
+          const label = JSON.stringify(edits)
+          if (!gaps.some((gap) => gap.test(Object.keys(edits).join())))
+            expect.soft(simulated, label).toEqual(real)
+          // Even there, nothing may be refused that the API server takes.
+          else if (real.code < 300) expect.soft(simulated.object, label).toEqual(real.object)
+        }
+      }
+      await compare((edits) => both.create(edited(object, edits)))
+      await both.store(object)
+      await compare((edits) => both.update(object, edits))
+    },
+  )
+})
