@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../../json.ts'
 import { objectsAt, stringAt, withFields } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
-import { type EditStep, editedAt, type Preparation } from './edit.ts'
+import { type EditStep, editedAt, type Preparation, withValue } from './edit.ts'
 import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
 
 type Drop = (object: JsonObject) => JsonObject
@@ -22,6 +22,7 @@ function without(name: string, ...path: EditStep[]): Drop {
 
 const POD_SPEC_GATES: readonly Gate[] = [
   ['InPlacePodVerticalScaling', 33, without('resizePolicy', CONTAINER_LISTS)],
+  ['ProcMountType', 33, withDefaultProcMounts],
   ['SELinuxChangePolicy', 33, without('seLinuxChangePolicy', 'securityContext')],
   ['SupplementalGroupsPolicy', 33, without('supplementalGroupsPolicy', 'securityContext')],
   ['UserNamespacesSupport', 33, without('hostUsers')],
@@ -89,6 +90,12 @@ function withoutForeignSource(claim: JsonObject): JsonObject {
   return stringAt(claim, 'spec', 'dataSourceRef', 'namespace')
     ? without('dataSourceRef', 'spec')(claim)
     : claim
+}
+
+function withDefaultProcMounts(spec: JsonObject): JsonObject {
+  return editedAt(spec, [CONTAINER_LISTS, 'securityContext'], (security) =>
+    withValue(security, 'procMount', security.procMount && 'Default'),
+  )
 }
 
 function withoutStopSignal(container: JsonObject): JsonObject {

@@ -2,7 +2,7 @@ import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { fieldAt, nameOf, objectAt, stringAt, withMetadata } from '../../fields.ts'
 import { type Preparation, withValue } from './edit.ts'
 
-export const JOB_UID_LABEL = 'batch.kubernetes.io/controller-uid'
+const JOB_UID_LABEL = 'batch.kubernetes.io/controller-uid'
 const TEMPLATE_GENERATION = 'deprecated.daemonset.template.generation'
 
 /** The labels that tie Pods to their Job. */

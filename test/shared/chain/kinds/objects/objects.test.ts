@@ -49,6 +49,15 @@ describe('what depends on the cluster', () => {
     )
   })
 
+  test('a version without user namespaces masks /proc instead of refusing', async () => {
+    const path = 'spec.containers.0.securityContext.procMount'
+    const { object } = await outcomeOf(
+      { of: 'pod', with: { 'spec.hostUsers': false, [path]: 'Unmasked' } },
+      32,
+    )
+    expect(object).toHaveProperty(path, 'Default')
+  })
+
   test('a stored object keeps the feature that it uses', async () => {
     const result = await update(
       edited(sample('pod', 'shop'), { ...gated, 'metadata.uid': 'one' }),
