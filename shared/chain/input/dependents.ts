@@ -23,6 +23,8 @@ export interface Dependent {
 
 export type ControllerView = Pick<ChainPorts, 'random' | 'startedAt'> & { cluster: ClusterState }
 
+const MAX_NAME_CHARS = 253
+
 export function replicaSet(owner: JsonObject, view: ControllerView): Dependent[] {
   const hash = madeUpHash(view)
   const labels = { 'pod-template-hash': hash }
@@ -49,8 +51,6 @@ export function replicaSet(owner: JsonObject, view: ControllerView): Dependent[]
   return [{ object, template: '' }]
 }
 
-const MAX_NAME_CHARS = 253
-
 export function scheduledJob(owner: JsonObject, { startedAt }: ControllerView): Dependent[] {
   const minute = Math.floor(startedAt / 60_000)
   const annotations = {
@@ -68,14 +68,31 @@ export function replicaPod(owner: JsonObject): Dependent[] {
   return [podOf(owner, {})]
 }
 
+const COMPLETION_INDEX = 'batch.kubernetes.io/job-completion-index'
+
 export function jobPod(owner: JsonObject): Dependent[] {
   const finalizers = ['batch.kubernetes.io/job-tracking']
   if (stringAt(owner, 'spec', 'completionMode') !== 'Indexed')
     return [podOf(owner, { metadata: { finalizers } })]
-  const index = { 'batch.kubernetes.io/job-completion-index': '0' }
+  const index = { [COMPLETION_INDEX]: '0' }
   const hostname = `${nameOf(owner)}-0`
   const metadata = { generateName: `${hostname}-`, labels: index, annotations: index, finalizers }
-  return [podOf(owner, { metadata, spec: { hostname } })]
+  const indexed = (list: string) =>
+    objectsAt(owner, 'spec', 'template', 'spec', list).map(withIndexVariable)
+  const spec = {
+    hostname,
+    containers: indexed('containers'),
+    initContainers: indexed('initContainers'),
+  }
+  return [podOf(owner, { metadata, spec })]
+}
+
+function withIndexVariable(container: JsonObject): JsonObject {
+  const name = 'JOB_COMPLETION_INDEX'
+  const env = objectsAt(container, 'env')
+  if (env.some((variable) => variable.name === name)) return container
+  const valueFrom = { fieldRef: { fieldPath: `metadata.labels['${COMPLETION_INDEX}']` } }
+  return { ...container, env: [...env, { name, valueFrom }] }
 }
 
 /** The taints under `node.kubernetes.io/` that a daemon tolerates. */

@@ -276,6 +276,15 @@ describe('controllers', () => {
     })
   })
 
+  test('tell the containers of an indexed Job their index', async () => {
+    const { seen } = await submit([
+      batch('Job', { ...job, completionMode: 'Indexed', completions: 2 }),
+    ])
+    expect(seen.at(-1)?.object).toMatchObject({
+      spec: { containers: [{ env: [{ name: 'JOB_COMPLETION_INDEX' }] }] },
+    })
+  })
+
   test('find a ServiceAccount that stands after the workload', async () => {
     const template = { ...TEMPLATE, spec: { ...TEMPLATE.spec, serviceAccountName: 'late' } }
     const podAfter = async (...more: object[]) =>
