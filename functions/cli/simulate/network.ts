@@ -1,5 +1,6 @@
 import { httpsAnswerer } from '#functions/local/apiserver/https.ts'
 import type { Answerer, HookCall, HookReply } from '#shared/chain/answerer.ts'
+import type { ClusterState } from '#shared/chain/context.ts'
 import { objectAt } from '#shared/chain/fields.ts'
 import { isJsonObject } from '#shared/json.ts'
 import { readCaBundle } from '../webhooks/ca.ts'
@@ -10,6 +11,8 @@ import type { SimulateOptions } from './options.ts'
 /** Calls real webhooks, as far as the options allow. */
 export interface WebhookNetwork {
   answer: Answerer
+  /** Says what the cluster holds for the calls that follow. */
+  use(cluster: ClusterState): void
   isForwarded(call: HookCall): boolean
   close(): void
 }
@@ -24,11 +27,11 @@ export async function webhookNetwork(
   const forwardTo = (url: string) => forwards.get(serviceAt(url)?.service ?? '')
   const ca = options.ca === undefined ? undefined : await readCaBundle(options.ca, Date.now())
   const https = httpsAnswerer({ connectTo: ({ href }) => forwardTo(href) })
+  let cluster: ClusterState | undefined
   const answer: Answerer = async (call) => {
     const forward = forwardTo(call.url)
     const { service } = serviceAt(call.url) ?? {}
-    if (!forward && (call.isService || service))
-      return unasked('its Service can be reached only inside the cluster')
+    if (!forward && (call.isService || service)) return serviceReply(service, cluster)
     if (options.offline) return unasked('--offline forbids calling its URL')
     const sent = withoutSideEffects(call)
     if (sent === undefined)
@@ -43,7 +46,21 @@ export async function webhookNetwork(
       notes.add(`${call.webhook} did not answer this machine; the API server may still reach it`)
     return reply
   }
-  return { answer, isForwarded: ({ url }) => forwardTo(url) !== undefined, close: https.close }
+  const use = (state: ClusterState) => {
+    cluster = state
+  }
+  return { answer, use, isForwarded: ({ url }) => forwardTo(url) !== undefined, close: https.close }
+}
+
+/** Every cluster has the Service `kubernetes`, so it tells whether Services were given at all. */
+function serviceReply(service: string | undefined, cluster: ClusterState | undefined): HookReply {
+  const services = { group: '', resource: 'services' }
+  const [namespace = '', name] = service?.split('/') ?? []
+  const isKnown = cluster?.isComplete && cluster.get(services, 'default', 'kubernetes')
+  if (name && isKnown && !cluster.get(services, namespace, name)) {
+    return { by: 'not called', type: 'failure', message: `service "${name}" not found`, ms: 0 }
+  }
+  return unasked('its Service can be reached only inside the cluster')
 }
 
 function unasked(reason: string): HookReply {

@@ -57,7 +57,10 @@ async function play(session: SimulateSession): ReturnType<typeof simulate> {
     notes.add(
       'no project and no cluster objects were given, so only the API server itself had a say',
     )
-  const onRequest = (state: ClusterState) => own?.lookups.use(state)
+  const onRequest = (state: ClusterState) => {
+    network.use(state)
+    own?.lookups.use(state)
+  }
   const answer = untilAborted(answererOf(scripts, own?.answer, network), io.signal)
   io.signal.addEventListener('abort', network.close)
   try {

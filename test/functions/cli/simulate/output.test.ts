@@ -21,7 +21,12 @@ describe('a failing Deployment and a dump of the webhooks', () => {
       { name: 'opt-in.example.com', namespaceSelector: { matchLabels: { mesh: 'enabled' } } },
     ),
   ]
-  const files = { app: [DEPLOYMENT], pod: [POD], dump: [{ apiVersion: 'v1', kind: 'List', items }] }
+  const files = {
+    app: [DEPLOYMENT],
+    pod: [POD],
+    services: [manifest('v1', 'Service', 'kubernetes')],
+    dump: [{ apiVersion: 'v1', kind: 'List', items }],
+  }
 
   test.each([
     [
@@ -60,6 +65,8 @@ describe('a failing Deployment and a dump of the webhooks', () => {
       0,
       ['all 3 requests; 1 ignored failure; 1 unchecked namespaceSelector.'],
     ],
+    ['-f @pod @services --complete', 1, ['service "injector" not found']],
+    ['@services', 2, ['Suspects']],
     ['--no-controllers', 0, ['no rule covers CREATE deployments.apps']],
   ])('with %j exit with %i', async (flags, code, texts) => {
     const ran = await scratch(files).simulate(`-f @app @dump ${flags}`)
