@@ -55,7 +55,9 @@ export class Source {
       return this.place(start + inset + offset)
     }
     if (node.type === Scalar.BLOCK_LITERAL) return this.#placeInBlock(node.value, start, offset)
-    return this.place(start)
+    const from = node.type === Scalar.BLOCK_FOLDED ? written.indexOf('\n') : inset
+    const body = written.slice(from, written.length - inset)
+    return this.place(start + from + writtenOffset(body, node.value.slice(0, offset), written[0]))
   }
 
   /** In a `|` block, each line of the value is an indented line of the file. */
@@ -71,6 +73,23 @@ export class Source {
     const column = [...(before.at(-1) ?? '')].length + Math.max(indent, 0) + 1
     return { line, column }
   }
+}
+
+/** One character of a value, as it is written between each kind of quotes. */
+const QUOTED_CHARACTER: Readonly<Record<string, RegExp>> = {
+  '"': /\\(?:x..|u[dD][89abAB]..\\u....|u....|U........|.)|[^ \t\r\n]/gsu,
+  "'": /''|[^ \t\r\n]/gu,
+}
+const VISIBLE_CHARACTER = /[^ \t\r\n]/gu
+const ESCAPED_SPACE = /^\\(?:[ \t\r\ntrn]|[xuU]0*(?:9|[aAdD]|20))$/
+
+/** Where a scalar goes on after `before`. Folding changes only white space, so the rest is counted. */
+function writtenOffset(body: string, before: string, quote = ''): number {
+  let left = before.match(VISIBLE_CHARACTER)?.length ?? 0
+  for (const match of body.matchAll(QUOTED_CHARACTER[quote] ?? VISIBLE_CHARACTER)) {
+    if (!ESCAPED_SPACE.test(match[0]) && left-- === 0) return match.index
+  }
+  return body.trimEnd().length
 }
 
 /** The node a path leads to, and the offset a message about it should point at. */

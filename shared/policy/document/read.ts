@@ -12,7 +12,7 @@ export interface SourceDocument<Value = unknown> {
   value: Value
   /** The position of the value at a path, or of its parent if the value is missing. */
   place(path: Path, at?: 'key'): Place
-  /** The position of a character in a string, or the string's start if it is escaped or folded. */
+  /** The position of a character in a string, however that is quoted or folded. */
   placeInText(path: Path, offset: number): Place
 }
 

@@ -87,7 +87,7 @@ spec:
       "a.yaml:17:46 CEL_PARSE spec.matchConditions[1].expression: Syntax error: missing ')' at '<EOF>' (at 1:27 of the expression)",
       'a.yaml:19:13 POLICY_INVALID spec.matchImageReferences[0].glob: glob "a[b" at character 2: "[" is never closed',
       "a.yaml:24:19 CEL_CHECK spec.variables[0].expression: undeclared reference to 'nothing' (in container '') (at 2:11 of the expression)",
-      "a.yaml:26:19 CEL_CHECK spec.variables[1].expression: undeclared reference to 'missing' (in container '') (at 1:1 of the expression)",
+      "a.yaml:27:9 CEL_CHECK spec.variables[1].expression: undeclared reference to 'missing' (in container '') (at 1:1 of the expression)",
       'a.yaml:32:9 POLICY_INVALID spec.attestors[0].cosign.key: Required value: one of data, kms and expression must be set',
       "a.yaml:34:67 CEL_CHECK spec.validations[0].expression: undefined field 'nobody' (at 1:49 of the expression)",
       'a.yaml:35:16 POLICY_INVALID spec.validations[0].message: Invalid value: "integer": must be of type string',
