@@ -11,20 +11,27 @@ const VERDICTS = { refused: 'Refused', undecided: 'Undecided', admitted: 'Admitt
 const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
 
 /** What became of each request. Of several, the first with the worst verdict is open. */
-export function reportView(simulations: readonly Simulation[], placeView = placeText): Markup {
+export function reportView(
+  simulations: readonly Simulation[],
+  placeView = placeText,
+  remarks?: Markup,
+): Markup {
   const [worst] = worstOf(simulations)
   if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
   const verdict = verdictView(headlineOf(simulations), worst, placeView)
-  if (simulations.length === 1) return html`${verdict}${sectionsOf(worst, placeView)}`
+  if (simulations.length === 1) return html`${verdict}${remarks}${sectionsOf(worst, placeView)}`
   const requests = simulations.map((simulation, index) => {
-    const { title, result } = simulation
+    const { title, owner, result } = simulation
     return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>
-      <summary><b>${title}</b> <span class="badge ${result.verdict}">${result.verdict}</span></summary>
+      <summary>
+        <b>${title}</b> <span class="badge ${result.verdict}">${result.verdict}</span>
+        ${ownerNote(owner)}
+      </summary>
       ${simulation !== worst && verdictView(VERDICTS[result.verdict], simulation, placeView)}
       ${sectionsOf(simulation, placeView)}
     </details>`
   })
-  return html`${verdict}${requests}`
+  return html`${verdict}${remarks}${requests}`
 }
 
 /** `Refused`, or `1 of 3 requests refused`. */
@@ -36,7 +43,8 @@ export function headlineOf(simulations: readonly Simulation[]): string {
   return `${worst.length} of ${simulations.length} requests ${verdict}`
 }
 
-function worstOf(simulations: readonly Simulation[]): Simulation[] {
+/** The requests that share the worst verdict. */
+export function worstOf(simulations: readonly Simulation[]): Simulation[] {
   const having = (verdict: string) => simulations.filter(({ result }) => result.verdict === verdict)
   return (
     Object.keys(VERDICTS)
@@ -47,7 +55,7 @@ function worstOf(simulations: readonly Simulation[]): Simulation[] {
 
 function verdictView(
   headline: string,
-  { title, result }: Simulation,
+  { title, owner, result }: Simulation,
   placeView: PlaceView,
 ): Markup {
   const { verdict, status, steps } = result
@@ -62,11 +70,15 @@ function verdictView(
   const causeView = ([label, { name, place }]: Cause) =>
     html`${label} <b>${name}</b> ${place && placeView(place)}`
   return html`<section class="verdict ${verdict}">
-    <header><h2>${headline}</h2><p>${title}</p></header>
+    <header><h2>${headline}</h2><p>${title}</p>${ownerNote(owner)}</header>
     ${status.message && html`<pre class="message">${status.message}</pre>`}
     ${listOf('causes', causesOf(result), causeView)}
     ${listOf('figures', figures.filter(Boolean), (text) => text)}
   </section>`
+}
+
+function ownerNote(owner: string | undefined): Markup | false {
+  return owner !== undefined && html`<span class="muted">by a controller, after ${owner}</span>`
 }
 
 type Cause = [label: string, step: TraceStep]
@@ -102,7 +114,13 @@ function objectCard({ request, result }: Simulation): Markup | undefined {
   return card(title, note, diffView(objectDiff(oldObject ?? request.object ?? null, object)))
 }
 
-function card(title: string, note: string, body?: Markup, isOpen = true): Markup | undefined {
+/** A section that can be closed. Undefined if it has no body. */
+export function card(
+  title: string,
+  note: string,
+  body?: Markup,
+  isOpen = true,
+): Markup | undefined {
   if (body === undefined) return undefined
   return html`<details class="card" data-key="${title}" ${isOpen && 'open'}>
     <summary><h3>${title}</h3> <span class="muted">${note}</span></summary>

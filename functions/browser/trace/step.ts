@@ -37,14 +37,18 @@ function replyText(reply: HookReply): string {
 }
 
 function expressionView(trace: ExpressionTrace, placeView: PlaceView): Markup {
-  const { name, expression, value, error, cost, place } = trace
-  const tone = error !== undefined || value === 'false' ? 'failed' : value === 'true' && 'passed'
+  const { name, expression, cost, place } = trace
   return html`<p class="caption">
       <code>${name}</code> ${place && placeView(place)}
       <span class="cost">cost ${numberText(cost)}</span>
     </p>
     <pre>${expression.trim()}</pre>
-    <pre class="value ${tone}">${error === undefined ? value : `error: ${error}`}</pre>`
+    ${valueView(trace)}`
+}
+
+export function valueView({ value, error }: ExpressionTrace): Markup {
+  const tone = error !== undefined || value === 'false' ? 'failed' : value === 'true' && 'passed'
+  return html`<pre class="value ${tone}">${error === undefined ? value : `error: ${error}`}</pre>`
 }
 
 function changeView({ path, before, after }: ObjectChange): Markup {

@@ -50,7 +50,8 @@ function phaseView(title: string, steps: readonly TraceStep[], timeline: Timelin
   const stages = runsOf(steps, ({ stage }) => stage).map(({ key, items }) => {
     const label = STAGE_LABELS[key]
     const note = key === 'validating-webhook' && items.length > 1 && ', in parallel'
-    return [!title.endsWith(label) && html`<h5>${label}${note}</h5>`, stageView(items, timeline)]
+    const heading = html`<div class="row"><h5>${label}${note}</h5><span class="track"></span></div>`
+    return [!title.endsWith(label) && heading, stageView(items, timeline)]
   })
   return html`<section class="phase"><h4>${title}</h4>${stages}</section>`
 }
@@ -65,6 +66,7 @@ function stageView(steps: readonly TraceStep[], timeline: Timeline): Markup[] {
         <span class="name">${items.length} steps</span>
         <span class="badge">skipped</span>
         <span class="reason">${names.join(', ')}, …</span>
+        <span class="track"></span>
       </summary>
       ${rows}
     </details>`
@@ -76,10 +78,16 @@ function keyOf({ attempt, round, stage, parent, name, param }: TraceStep): strin
   return [attempt, round, stage, parent, name, param].join(' ')
 }
 
+/** The API server's own work takes one line, unless it gets in the way. */
+function isRoutine({ stage, outcome }: TraceStep): boolean {
+  return !/-(policy|webhook)$/.test(stage) && (outcome === 'changed' || outcome === 'passed')
+}
+
 function stepView(step: TraceStep, { spanMs, refusal, placeView }: Timeline): Markup {
   const percent = (ms: number) => `${((100 * ms) / spanMs).toFixed(2)}%`
   const cost = costOf([step])
-  return html`<details class="step ${step.outcome}" data-key="${keyOf(step)}" ${step === refusal && 'open'}>
+  return html`<details class="step ${step.outcome} ${isRoutine(step) && 'routine'}"
+    data-key="${keyOf(step)}" ${step === refusal && 'open'}>
     <summary class="row">
       <span class="name">${step.name}</span>
       <span class="badge">${step.outcome}</span>
