@@ -26,6 +26,9 @@ const BENCH_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel']
 /** Another implementation of RE2, there to be asked and to be measured beside ours. */
 const TESTS_ONLY = ['re2js']
 
+/** Where the playground's scripts start. The command line bundles them by their paths. */
+const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `functions/browser/playground/${name}.ts`)
+
 const isOurs = (name: string) => /^(shared|functions)\//.test(name)
 
 describe('architecture', () => {
@@ -59,9 +62,16 @@ describe('architecture', () => {
     expect(circlesOf(imports)).toEqual([])
   })
 
-  test('every published file is used by a function or by the command line', () => {
-    const used = reachableFrom([...entries, 'functions/cli/main.ts'], imports)
+  test('every published file is used by a function, the command line or the playground', () => {
+    const used = reachableFrom([...entries, ...BROWSER_ENTRIES, 'functions/cli/main.ts'], imports)
     expect(files.filter((file) => !used.has(file))).toEqual([])
+  })
+
+  test('the playground imports nothing of Node, and the command line no editor', () => {
+    const inBrowser = [...reachableFrom(BROWSER_ENTRIES, imports)]
+    expect(inBrowser).toContain('@codemirror/view')
+    expect(inBrowser.filter((name) => name.startsWith('node:'))).toEqual([])
+    expect(reachableFrom(['functions/cli/main.ts'], imports)).not.toContain('@codemirror/view')
   })
 
   test('no two files export a type of the same name', async () => {

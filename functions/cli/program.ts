@@ -10,6 +10,7 @@ import { devCommand } from './dev/command.ts'
 import { doctorCommand } from './doctor/command.ts'
 import { initCommand } from './init/command.ts'
 import { lintCommand } from './lint/command.ts'
+import { playgroundCommand } from './playground/command.ts'
 import { reportCommand } from './report/command.ts'
 import { simulateCommand } from './simulate/command.ts'
 import { testCommand } from './test/command.ts'
@@ -32,6 +33,7 @@ const COMMANDS: readonly ((cli: Cli) => Command)[] = [
   simulateCommand,
   verifyCommand,
   celCommand,
+  playgroundCommand,
   verifyBundleCommand,
   reportCommand,
   doctorCommand,

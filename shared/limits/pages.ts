@@ -1,3 +1,5 @@
+import { MIB } from './units.ts'
+
 /** One message, value or line on a page, characters: a browser takes seconds to wrap a megabyte. */
 export const MAX_SHOWN_CHARS = 4000
 
@@ -6,3 +8,12 @@ export const MAX_SHOWN_LINES = 2000
 
 /** Changes, expressions, warnings or faults in one list on a page: nobody reads more. */
 export const MAX_SHOWN_ITEMS = 200
+
+/** Everything in the playground as JSON, bytes: a short link could otherwise inflate to gigabytes. */
+export const MAX_PLAYGROUND_BYTES = 8 * MIB
+
+/** The fragment of a link, characters: Firefox opens no URL of more than 1 MiB. */
+export const MAX_LINK_CHARS = 1_000_000
+
+/** One run in the playground, milliseconds: several policies can spend their whole CEL budget in it. */
+export const PLAYGROUND_RUN_MS = 30_000

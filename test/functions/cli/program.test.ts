@@ -16,6 +16,7 @@ const COMMANDS = [
   'simulate',
   'verify',
   'cel',
+  'playground',
   'verify-bundle',
   'report',
   'doctor',
