@@ -1,0 +1,94 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import {
+  type Browser,
+  type BrowserContextOptions,
+  chromium,
+  type Locator,
+  type Page,
+} from 'playwright-core'
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
+import { ROOT } from '#test/architecture/imports.ts'
+
+/** Text that ends every context it could be put in, and leaves a `<marquee>` if it is taken as HTML. */
+export const MARKUP = `"'></title></pre></script><!--<script>--><marquee>&amp;`
+
+let browser: Browser
+let folder: string
+
+beforeAll(async () => {
+  folder = mkdtempSync(path.join(tmpdir(), 'countersign-pages-'))
+  // Keeps the browser's own services from looking up any host.
+  const args = [
+    '--disable-gpu',
+    '--disable-quic',
+    '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+  ]
+  browser = await chromium.launch({ executablePath: chromiumPath(), args })
+})
+
+afterAll(async () => {
+  await browser?.close()
+  rmSync(folder, { recursive: true, force: true })
+})
+
+function chromiumPath(): string {
+  const { CHROMIUM = 'chromium', PATH = '' } = process.env
+  const found = PATH.split(path.delimiter)
+    .map((each) => path.resolve(each, CHROMIUM))
+    .find(existsSync)
+  if (found === undefined)
+    throw new Error(`${CHROMIUM} not found: install it, or set CHROMIUM to its path`)
+  return found
+}
+
+/** Runs the built command in a new folder with these files. `urlOf` addresses what it wrote. */
+export function countersign(line: string, files: Record<string, string> = {}) {
+  const cwd = mkdtempSync(path.join(folder, 'run-'))
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(cwd, name), text)
+  const args = [path.join(ROOT, 'dist/cli/countersign.mjs'), ...line.split(' ')]
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+    cwd,
+    encoding: 'utf8',
+    maxBuffer: 2 ** 26,
+  })
+  return {
+    status,
+    stdout,
+    stderr,
+    urlOf: (name: string) => pathToFileURL(path.join(cwd, name)).href,
+  }
+}
+
+/** Opens a page for the length of a test, which fails if the page makes a request or logs an error. */
+export async function visit(url: string, options: BrowserContextOptions = {}): Promise<Page> {
+  const page = await blankPage(options)
+  const incidents: string[] = []
+  page.on('pageerror', ({ message }) => incidents.push(message))
+  page.on('console', (message) => message.type() === 'error' && incidents.push(message.text()))
+  page.on('request', (request) => {
+    const isOwn = url.startsWith(request.url()) || request.url().startsWith('blob:')
+    if (!isOwn) incidents.push(request.url())
+  })
+  onTestFinished(() => expect(incidents).toEqual([]))
+  await page.goto(url)
+  return page
+}
+
+export async function blankPage(options: BrowserContextOptions = {}): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, ...options })
+  onTestFinished(() => page.close())
+  return page
+}
+
+/** Presses Tab until the element has the focus. */
+export async function tabTo(target: Locator): Promise<void> {
+  for (let presses = 0; presses < 60; presses++) {
+    await target.page().keyboard.press('Tab')
+    if (await target.evaluate((element) => element === document.activeElement)) return
+  }
+  throw new Error(`Tab does not reach ${target}`)
+}
