@@ -17,3 +17,6 @@ export const MAX_LINK_CHARS = 1_000_000
 
 /** One run in the playground, milliseconds: several policies can spend their whole CEL budget in it. */
 export const PLAYGROUND_RUN_MS = 30_000
+
+/** Steps of all requests on a page, about a kilobyte each. Further requests show only their verdict. */
+export const MAX_SHOWN_STEPS = 5000

@@ -7,7 +7,8 @@ import { countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
 function traceOf({ object = POD, cluster = '', answers = '"*": allow' }: PlaygroundState): string {
-  const line = 'simulate -f pod.yaml --with cluster.yaml --answers answers.yaml --offline --html trace.html'
+  const line =
+    'simulate -f pod.yaml --with cluster.yaml --answers answers.yaml --offline --html trace.html'
   const ran = countersign(line, {
     'pod.yaml': object,
     'cluster.yaml': cluster,
@@ -134,6 +135,16 @@ test('hundreds of skips are one line that opens', async () => {
   expect(await step(page, 'w399.example.com').isVisible()).toBe(false)
   await page.getByText('400 steps').click()
   expect(await step(page, 'w399.example.com').isVisible()).toBe(true)
+})
+
+test('when there are too many traces for a page, the refusal keeps its own', async () => {
+  const selector = 'objectSelector: {matchLabels: {app: other}}'
+  const numbers = Array.from({ length: 80 }, (_, index) => index)
+  const cluster = numbers.map((each) => webhook('Validating', `w${each}`, selector)).join('\n---\n')
+  const object = [...numbers, 'Bad'].map((each) => POD.replace('web', `web-${each}`)).join('---\n')
+  const page = await visit(traceOf({ object, cluster }))
+  expect(await page.locator('.request[open] .timeline').count()).toBe(1)
+  expect(await page.locator('.request').nth(79).textContent()).toMatch(/Admitted.*page is full/s)
 })
 
 test('a huge patch makes a small page that says what it leaves out', async () => {

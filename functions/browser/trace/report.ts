@@ -1,12 +1,15 @@
 import { objectDiff } from '#shared/chain/display/diff.ts'
 import type { TraceStep } from '#shared/chain/trace.ts'
 import type { ChainResult, Simulation } from '#shared/chain/types.ts'
+import { MAX_SHOWN_STEPS } from '#shared/limits/pages.ts'
 import { counted, html, listOf, type Markup } from '../html.ts'
 import { diffView } from './diff.ts'
 import { costOf, durationText, type PlaceView } from './step.ts'
 import { timelineView } from './timeline.ts'
 
 const VERDICTS = { refused: 'Refused', undecided: 'Undecided', admitted: 'Admitted' }
+
+const NO_ROOM = html`<p class="muted">This page is full. Simulate the request alone to see its trace.</p>`
 
 const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
 
@@ -20,6 +23,7 @@ export function reportView(
   if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
   const verdict = verdictView(headlineOf(simulations), worst, placeView)
   if (simulations.length === 1) return html`${verdict}${remarks}${sectionsOf(worst, placeView)}`
+  const detailed = detailedOf(simulations)
   const requests = simulations.map((simulation, index) => {
     const { title, owner, result } = simulation
     return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>
@@ -28,10 +32,22 @@ export function reportView(
         ${ownerNote(owner)}
       </summary>
       ${simulation !== worst && verdictView(VERDICTS[result.verdict], simulation, placeView)}
-      ${sectionsOf(simulation, placeView)}
+      ${detailed.has(simulation) ? sectionsOf(simulation, placeView) : NO_ROOM}
     </details>`
   })
   return html`${verdict}${remarks}${requests}`
+}
+
+/** The requests whose traces fit on a page, those with the worst verdict first. */
+function detailedOf(simulations: readonly Simulation[]): Set<Simulation> {
+  const detailed = new Set<Simulation>()
+  let room = MAX_SHOWN_STEPS
+  for (const simulation of new Set([...worstOf(simulations), ...simulations])) {
+    if (room <= 0) break
+    detailed.add(simulation)
+    room -= simulation.result.steps.length
+  }
+  return detailed
 }
 
 /** `Refused`, or `1 of 3 requests refused`. */
