@@ -21,7 +21,7 @@ export interface PlaygroundResult {
 
 /** A result as the page shows it. The worker renders it, so large objects never reach the page. */
 export interface PlaygroundOutcome {
-  /** For screen readers. */
+  /** For screen readers and narrow screens. */
   headline: string
   html: string
   findings: readonly PlaygroundFinding[]
