@@ -60,6 +60,12 @@ test.each<[string, PlaygroundState, string]>([
   ['a misspelt field of the object', { object: `${POD}  hostPid: true` }, 'error object:11'],
   ['a value of the wrong type', { object: `${POD}  hostPID: 1` }, 'error object:11'],
   ['an invalid name', { object: POD.replace('name: app', 'name: App') }, 'error object:9'],
+  ['an image policy in the wrong editor', { object: imagePolicy('true') }, 'error object:2'],
+  [
+    'a misspelt kind of image policy',
+    { cluster: imagePolicy('true').replace('Policy', 'Polcy') },
+    'error cluster:2',
+  ],
   ['a fault in an image policy', { cluster: imagePolicy('imgs == []') }, 'error cluster:5'],
 ])('%s is underlined', async (_, state, expected) => {
   const { findings } = await shown(state)
