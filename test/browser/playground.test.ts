@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { copyFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Page } from 'playwright-core'
@@ -229,6 +230,16 @@ describe('countersign playground', () => {
     expect(await page.locator('.message').innerText()).toContain(MARKUP)
     expect(await editor(page, 'Object').innerText()).toContain(MARKUP)
     expect(await page.locator('marquee').count()).toBe(0)
+  })
+
+  test('a page that was written anew shows its files, not earlier edits', async () => {
+    const own = countersign('playground -f pod --out page.html', { pod: POD }).urlOf('page.html')
+    const page = await visit(own)
+    await replacePolicies(page, policy('1 > 2'))
+    expect(await verdictOn(page)).toBe('Refused')
+    copyFileSync(new URL(url), new URL(own))
+    await page.reload()
+    expect(await verdictOn(page)).toBe('Admitted')
   })
 
   test('includes the licence of each library', async () => {

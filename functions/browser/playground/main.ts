@@ -1,3 +1,5 @@
+import { sha256 } from '@noble/hashes/sha2.js'
+import { toHex, utf8 } from '#shared/bytes.ts'
 import { EXAMPLES } from './examples/all.ts'
 import { readLink } from './link.ts'
 import { type PlaygroundOutcome, stopped } from './outcome.ts'
@@ -18,6 +20,9 @@ const picker = byId('examples', HTMLSelectElement)
 const content = contentOf(result)
 const inputs = new PlaygroundInputs(edited)
 const runner = new PlaygroundRunner(WORKER_SOURCE, show)
+/** What the page was written with. Edits to an earlier page of the same name must not hide it. */
+const written = byId('inputs', HTMLElement).dataset.state ?? '{}'
+const edition = toHex(sha256(utf8(written)))
 let pause: number | undefined
 
 function show({ headline, html, findings }: PlaygroundOutcome): void {
@@ -45,7 +50,7 @@ function edited(): void {
 
 /** The input survives a reload, but stays out of the URL: browsers sync those to their servers. */
 function remember(): void {
-  history.replaceState(inputs.read(), '', pageUrl())
+  history.replaceState({ [edition]: inputs.read() }, '', pageUrl())
 }
 
 function fill(state: PlaygroundState): void {
@@ -65,14 +70,14 @@ function load(state: PlaygroundState): void {
 /** Replaces the input in such a way that Back restores it. */
 function navigate(state: PlaygroundState): void {
   remember()
-  history.pushState(state, '', pageUrl())
+  history.pushState({ [edition]: state }, '', pageUrl())
   load(state)
 }
 
 async function restore(): Promise<void> {
-  if (isState(history.state)) return load(history.state)
-  if (location.hash === '')
-    return load(JSON.parse(byId('inputs', HTMLElement).dataset.state ?? '{}'))
+  const remembered: unknown = history.state?.[edition]
+  if (isState(remembered)) return load(remembered)
+  if (location.hash === '') return load(JSON.parse(written))
   // The verdict of some other input must not pass for that of a link.
   fill({})
   const found = await readLink(location.hash)
