@@ -80,7 +80,7 @@ describe.each([
 
     async function create(image: string, { mutating = true } = {}): Promise<Admission> {
       const webhook = (phase: Phase) => ({
-        name: phase,
+        name: `${phase}.countersign.dev`,
         url: `${functions.origins[phase]}/v1/${project.cluster}/${project.token}/ivpol/${phase}`,
         timeoutSeconds: 20,
         failurePolicy: 'Fail' as const,

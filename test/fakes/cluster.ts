@@ -111,6 +111,7 @@ export async function createCluster(
           mutating: webhook('mutate', await functions, mutating, webhooks.policy),
           validating: webhook('validate', await functions, validating, webhooks.policy),
           now,
+          objects: stored.filter(({ kind }) => kind === 'CustomResourceDefinition'),
         })
         try {
           const object = submission.object && inNamespace(submission.object, namespace)

@@ -1,5 +1,12 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { type Submission, toAdmissionRequest } from '#functions/local/apiserver/submission.ts'
+import { catchAll } from '#functions/local/apiserver/configuration.ts'
+import { type OtherWebhook, replyOf } from '#functions/local/apiserver/other-webhook.ts'
+import { chainOf } from '#functions/local/apiserver/server.ts'
+import {
+  type Submission,
+  toAdmissionRequest,
+  toChainRequest,
+} from '#functions/local/apiserver/submission.ts'
 import type { SignedImage } from '#functions/local/publish/formats.ts'
 import { pushImage } from '#functions/local/publish/image.ts'
 import { type SignatureLayout, signImage } from '#functions/local/publish/sign.ts'
@@ -7,7 +14,12 @@ import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
+import { type Phase, toReview } from '#shared/admission/response.ts'
+import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
+import type { Answerer } from '#shared/chain/answerer.ts'
+import { scriptedReply } from '#shared/chain/answers/scripted.ts'
+import type { AdmissionChain } from '#shared/chain/types.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
@@ -176,12 +188,12 @@ export function podWith(
   }
 }
 
-/** The request for an object, as an API server builds it for one webhook call. */
+/** The request for an object, as it is written, for calling one phase of an engine. */
 export function requestFor(
   object: JsonObject | null,
   submission: Partial<Submission> = {},
 ): AdmissionRequest {
-  return toAdmissionRequest({ operation: 'CREATE', object, ...submission }, object)
+  return toAdmissionRequest({ operation: 'CREATE', object, ...submission })
 }
 
 export function callFor(overrides: Partial<EngineCall> = {}): EngineCall {
@@ -204,21 +216,35 @@ export function said({ allowed, status, warnings }: Decision): string {
   return allowed ? 'admitted' : [status?.message, ...warnings].join(' | ')
 }
 
-/** Runs mutate, then validate on the result. `between` changes the object between the phases. */
+const OURS = { name: 'engine.countersign.dev', url: 'https://admission.example.com' }
+const BETWEEN = { name: 'between.example.com', url: 'https://between.example.com' }
+let loading: Promise<AdmissionChain> | undefined
+
+/**
+ * Creates an object through the admission chain, with an engine as both webhooks and `between` as
+ * a later mutating one. Throws if the request does not get as far as the validating webhook.
+ */
 export async function admit(
   engine: Engine,
   object: JsonObject,
-  options: {
-    between?: (object: JsonObject) => JsonObject
-    mutate?: Partial<EngineCall>
-    validate?: Partial<EngineCall>
-  } = {},
+  options: { between?: OtherWebhook } & Partial<Record<Phase, Partial<EngineCall>>> = {},
 ): Promise<{ mutated: EngineDecision; final: JsonObject; validated: EngineDecision }> {
-  const mutated = await engine.mutate(requestFor(object), callFor(options.mutate))
-  const after = patched(object, mutated)
-  const final = options.between?.(after) ?? after
-  const validated = await engine.validate(requestFor(final), callFor(options.validate))
-  return { mutated, final, validated }
+  loading ??= chainOf([catchAll('mutate', [OURS, BETWEEN]), catchAll('validate', [OURS])])
+  const chain = await loading
+  const decisions: EngineDecision[] = []
+  const answer: Answerer = async (call) => {
+    if (call.webhook === BETWEEN.name) return replyOf(options.between ?? ((same) => same), call)
+    const request = parseReview(call.review!)
+    const decision = await engine[call.phase](request, callFor(options[call.phase]))
+    decisions.push(decision)
+    const body = JSON.stringify(toReview(request.uid, decision, call.phase))
+    return scriptedReply({ http: { body } }, call)
+  }
+  const request = toChainRequest({ operation: 'CREATE', object }, chain.cluster.catalog)
+  const result = await chain.admit(request, { answer, startedAt: START, random: Math.random })
+  const [mutated, validated] = decisions
+  if (!mutated || !validated) throw new Error(result.status.message)
+  return { mutated, final: result.object!, validated }
 }
 
 function pem(key: KeyObject): string {

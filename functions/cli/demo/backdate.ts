@@ -17,10 +17,7 @@ export async function backdated(
   ring: KeyRing,
 ): Promise<JsonObject> {
   const { signal } = new AbortController()
-  const context = sealContext(
-    toAdmissionRequest({ operation: 'CREATE', object }, object),
-    'prod-eu',
-  )
+  const context = sealContext(toAdmissionRequest({ operation: 'CREATE', object }), 'prod-eu')
   const opened = await openSeal(
     annotationOf(object, SEAL_ANNOTATION),
     context,

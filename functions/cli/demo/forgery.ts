@@ -33,10 +33,7 @@ export function forgedPod(name: string, image: DemoImage, original: SealedPod): 
     .replaceAll(original.image.digest, image.digest)
   const { outcomes } = decodeBody(utf8(text))
   const object = pod({ name, image: pinnedReference(image) })
-  const context = sealContext(
-    toAdmissionRequest({ operation: 'CREATE', object }, object),
-    'prod-eu',
-  )
+  const context = sealContext(toAdmissionRequest({ operation: 'CREATE', object }), 'prod-eu')
   const secret = crypto.getRandomValues(new Uint8Array(32))
   const key = { mac: (message: Uint8Array) => nodeHash.hmacSha256(secret, message) }
   const seal = sealOutcomes(outcomes, context, { kid, key }, Date.now(), LIFETIME_MS)

@@ -1,3 +1,4 @@
+import { objectAt, objectsAt } from '#shared/chain/fields.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 
 export interface PodFields {
@@ -31,7 +32,8 @@ export function pod(fields: PodFields): JsonObject {
 
 /** The Pod with another image in its container, as a careless or hostile webhook would leave it. */
 export function withImage(object: JsonObject, image: string): JsonObject {
-  return { ...object, spec: { containers: [{ name: 'app', image }] } }
+  const containers = objectsAt(object, 'spec', 'containers').map((one) => ({ ...one, image }))
+  return { ...object, spec: { ...objectAt(object, 'spec'), containers } }
 }
 
 /** The Pod with one more label, as many webhooks add them. */
@@ -50,19 +52,14 @@ export function imagesOf(object: JsonObject | null): string[] {
 }
 
 export function annotationsOf(object: JsonObject | null): JsonObject {
-  return memberOf(metadataOf(object), 'annotations')
+  return objectAt(metadataOf(object), 'annotations')
 }
 
 export function labelsOf(object: JsonObject | null): JsonObject {
-  return memberOf(metadataOf(object), 'labels')
+  return objectAt(metadataOf(object), 'labels')
 }
 
 /** Metadata of an object. */
 export function metadataOf(object: JsonObject | null): JsonObject {
-  return memberOf(object ?? {}, 'metadata')
-}
-
-function memberOf(object: JsonObject, key: string): JsonObject {
-  const value = object[key]
-  return isJsonObject(value) ? value : {}
+  return objectAt(object, 'metadata')
 }

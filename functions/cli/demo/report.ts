@@ -1,7 +1,7 @@
+import type { WebhookCall } from '#functions/local/apiserver/calls.ts'
 import type { ReviewPluginCall } from '#functions/local/apiserver/image-review.ts'
-import type { Admission, WebhookCall } from '#functions/local/apiserver/server.ts'
-import type { JsonPatchOperation } from '#shared/admission/types.ts'
-import { type JsonValue, stringifyJson } from '#shared/json.ts'
+import type { Admission } from '#functions/local/apiserver/server.ts'
+import { type JsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
 import type { Io } from '../common/io.ts'
 import { cut, wrap } from '../common/wrap.ts'
 import { imagesOf } from './pod.ts'
@@ -80,7 +80,7 @@ function bodyLines({ request, response }: WebhookCall): string[] {
 }
 
 /** Formats a patch operation on one line, truncated to `room` if it has a value. */
-function patchText(operation: JsonPatchOperation, room: number): string {
+function patchText(operation: JsonObject, room: number): string {
   const place = `${operation.op} ${'from' in operation ? `${operation.from} → ` : ''}${operation.path}`
   return 'value' in operation ? cut(`${place} = ${valueText(operation.value)}`, room) : place
 }

@@ -1,4 +1,5 @@
-import type { Admission, ChainStage, WebhookCall } from '#functions/local/apiserver/server.ts'
+import type { ChainStage, WebhookCall } from '#functions/local/apiserver/calls.ts'
+import type { Admission } from '#functions/local/apiserver/server.ts'
 import { type DemoImage, pinnedReference } from './images.ts'
 import { imagesOf } from './pod.ts'
 import { type DemoAdmission, type Stage, VALIDATING } from './stage.ts'

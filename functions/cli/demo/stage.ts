@@ -1,9 +1,6 @@
-import {
-  type Admission,
-  createApiServer,
-  type OtherWebhook,
-} from '#functions/local/apiserver/server.ts'
-import type { CalledWebhook } from '#functions/local/apiserver/webhook.ts'
+import type { CalledWebhook } from '#functions/local/apiserver/configuration.ts'
+import type { OtherWebhook } from '#functions/local/apiserver/other-webhook.ts'
+import { type Admission, createApiServer } from '#functions/local/apiserver/server.ts'
 import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
 import { kmsSigner } from '#functions/local/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'

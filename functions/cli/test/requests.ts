@@ -34,17 +34,14 @@ const PLURALS: Readonly<Record<string, string>> = { Endpoints: 'endpoints' }
 /** The AdmissionRequest that the API server would send for creating this object. */
 export function creationOf(object: JsonObject, userInfo: UserInfo = ADMIN): AdmissionRequest {
   const inNamespace = { ...object, metadata: { ...metadataOf(object), ...namespaceOf(object) } }
-  const request = toAdmissionRequest(
-    { operation: 'CREATE', object: inNamespace, userInfo },
-    inNamespace,
-  )
+  const request = toAdmissionRequest({ operation: 'CREATE', object: inNamespace, userInfo })
   const resource = { ...request.resource, resource: pluralOf(request.kind.kind) }
   return { ...request, resource, requestResource: resource }
 }
 
 /** Wraps a payload in an AdmissionRequest for JSON-mode policies, which involve no cluster. */
 export function payloadOf(payload: JsonObject): AdmissionRequest {
-  return toAdmissionRequest({ operation: 'CREATE', object: payload }, payload)
+  return toAdmissionRequest({ operation: 'CREATE', object: payload })
 }
 
 /** `metadata` of an object, empty where there is none. */

@@ -1,5 +1,13 @@
-import https from 'node:https'
-import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { HookReply } from '#shared/chain/answerer.ts'
+import {
+  type AdmissionPlugin,
+  type ChainContext,
+  forbiddenRequest,
+  type RequestAttributes,
+} from '#shared/chain/context.ts'
+import { listAt, objectAt, stringAt } from '#shared/chain/fields.ts'
+import { resourceText, StatusError } from '#shared/chain/status.ts'
+import { httpErrorText } from '#shared/chain/webhooks/http.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import {
   getOwn,
@@ -9,7 +17,8 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
-import { counterDeltas, exchange } from './webhook.ts'
+import type { HttpsAnswerer } from './https.ts'
+import { type MeterReading, metered } from './meter.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
 export interface ReviewPluginOptions {
@@ -29,7 +38,7 @@ export interface ReviewPluginOptions {
   /** Waits between tries; the platform's timer when absent. */
   wait?: (ms: number) => Promise<void>
   /** Counters to read around every call. */
-  meter?: () => Readonly<Record<string, number>>
+  meter?: (() => MeterReading) | undefined
 }
 
 /** One image review, sent to the backend or answered from the cache. */
@@ -44,26 +53,13 @@ export interface ReviewPluginCall {
   cached: boolean
   tries: number
   ms: number
-  used: Readonly<Record<string, number>>
+  used: MeterReading
 }
 
 export interface ReviewStatus {
   allowed: boolean
   reason: string
   auditAnnotations: Readonly<Record<string, string>>
-}
-
-/** The plugin's decision on a request. */
-export interface ReviewPluginResult {
-  call: ReviewPluginCall
-  refusal: { code: number; message: string } | undefined
-  auditAnnotations: Record<string, string>
-}
-
-export interface ReviewPlugin {
-  /** Undefined for requests that the plugin ignores. Backend failures never throw. */
-  review(request: AdmissionRequest): Promise<ReviewPluginResult | undefined>
-  close(): void
 }
 
 const AUDIT_PREFIX = 'imagepolicywebhook.image-policy.k8s.io/'
@@ -78,45 +74,41 @@ const BACKOFF_FACTOR = 1.5
 const TRY_TIMEOUT_MS = 30_000
 /** Capacity of the response cache. */
 const CACHE_ENTRIES = 1024
-const RETRY_STATUSES: ReadonlySet<number | undefined> = new Set([429, 500, 504])
+const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 500, 504])
 
-/** Emulates ImagePolicyWebhook. Each instance has its own response cache. */
-export function createReviewPlugin(options: ReviewPluginOptions): ReviewPlugin {
-  const agent = new https.Agent({ ca: options.ca, keepAlive: true })
+/**
+ * Emulates ImagePolicyWebhook. The plugins that the result makes share one response cache, and each
+ * tells its listener what it asked.
+ */
+export function createReviewPlugin(options: ReviewPluginOptions, network: HttpsAnswerer) {
   const cache = new Map<string, { status: ReviewStatus; until: number }>()
-  return {
-    review: async (request) => {
-      const images = imagesOf(request)
-      if (images === undefined) return undefined
-      const spec = specOf(request, images)
-      return outcomeOf(await ask(spec, agent, cache, options), request, options)
+  return (onCall: (call: ReviewPluginCall) => void): AdmissionPlugin => ({
+    name: 'ImagePolicyWebhook',
+    async validate(request, context) {
+      const containers = containersOf(request)
+      if (containers === undefined) return
+      const call = await ask(specOf(request, containers), network, cache, options)
+      onCall(call)
+      if (call.status) enforce(call.status, request, context)
+      else if (options.defaultAllow) context.annotate(`${AUDIT_PREFIX}failed-open`, 'true')
+      else throw unanswered(call, request)
     },
-    close: () => agent.destroy(),
-  }
+  })
 }
 
-/** Images of containers, then of init containers; of ephemeral ones on their own subresource. Undefined for everything else. */
-function imagesOf({ resource, subResource, operation, object }: AdmissionRequest) {
+/** Containers, then init containers; ephemeral ones on their own subresource. Undefined for everything else. */
+function containersOf({ resource: { gvr, subresource }, operation, object }: RequestAttributes) {
   if (operation !== 'CREATE' && operation !== 'UPDATE') return undefined
-  if (resource.group !== '' || resource.resource !== 'pods') return undefined
-  const spec = object === null ? undefined : getOwn(object, 'spec')
-  const listed = (name: string) => {
-    const list = isJsonObject(spec) ? getOwn(spec, name) : undefined
-    return Array.isArray(list) ? list : []
-  }
-  if (subResource === undefined) return [...listed('containers'), ...listed('initContainers')]
-  return subResource === 'ephemeralcontainers' ? listed('ephemeralContainers') : undefined
+  if (resourceText(gvr) !== 'pods') return undefined
+  const listed = (name: string) => listAt(object, 'spec', name)
+  if (subresource === '') return [...listed('containers'), ...listed('initContainers')]
+  return subresource === 'ephemeralcontainers' ? listed('ephemeralContainers') : undefined
 }
 
 /** Members in the order of the Go structs, empty ones left out; maps are written in the order of their keys. */
-function specOf({ object, namespace }: AdmissionRequest, containers: readonly JsonValue[]) {
-  const images = containers.map((container): JsonObject => {
-    const image = isJsonObject(container) ? getOwn(container, 'image') : undefined
-    return image === undefined || image === '' ? {} : { image }
-  })
-  const metadata = object === null ? undefined : getOwn(object, 'metadata')
-  const annotations = isJsonObject(metadata) ? getOwn(metadata, 'annotations') : undefined
-  const sent = Object.entries(isJsonObject(annotations) ? annotations : {})
+function specOf({ object, namespace }: RequestAttributes, containers: readonly JsonValue[]) {
+  const images = containers.map((container) => ({ image: stringAt(container, 'image') }))
+  const sent = Object.entries(objectAt(object, 'metadata', 'annotations'))
     .filter(([key]) => key.includes(ANNOTATION))
     .sort(([a], [b]) => (a < b ? -1 : 1))
   const spec: JsonObject = {}
@@ -128,7 +120,7 @@ function specOf({ object, namespace }: AdmissionRequest, containers: readonly Js
 
 async function ask(
   spec: JsonObject,
-  agent: https.Agent,
+  network: HttpsAnswerer,
   cache: Map<string, { status: ReviewStatus; until: number }>,
   options: ReviewPluginOptions,
 ): Promise<ReviewPluginCall> {
@@ -140,14 +132,21 @@ async function ask(
     cache.set(key, known)
     return { ...call, status: known.status, cached: true }
   }
-  const before = options.meter?.() ?? {}
-  const { reply, tries } = await postWithRetries(spec, agent, options)
-  const used = counterDeltas(before, options.meter?.() ?? {})
-  const asked = { ...call, cached: false, tries, ms: reply.ms, used }
-  if (!reply.ok) {
-    const { reason: failure, status: code } = reply
-    return { ...asked, failure, ...(code !== undefined && { code }) }
+  const [{ reply, tries }, used] = await metered(options.meter, () =>
+    postWithRetries(spec, network, options),
+  )
+  const asked = {
+    ...call,
+    cached: false,
+    tries,
+    ms: 'ms' in reply ? reply.ms : TRY_TIMEOUT_MS,
+    used,
   }
+  if (reply.type !== 'response') {
+    const cause = reply.type === 'failure' ? reply.message : 'context deadline exceeded'
+    return { ...asked, failure: `Post "${options.url}": ${cause}` }
+  }
+  if (reply.status > 206) return { ...asked, failure: httpErrorText(reply), code: reply.status }
   try {
     const status = readAnswer(reply.body)
     cacheStatus(cache, key, status, options)
@@ -172,7 +171,11 @@ function cacheStatus(
 }
 
 /** Posts the review in up to five attempts, retrying on a reset connection or retryable status. */
-async function postWithRetries(spec: JsonObject, agent: https.Agent, options: ReviewPluginOptions) {
+async function postWithRetries(
+  spec: JsonObject,
+  network: HttpsAnswerer,
+  options: ReviewPluginOptions,
+) {
   const review = {
     kind: 'ImageReview',
     apiVersion: 'imagepolicy.k8s.io/v1alpha1',
@@ -180,17 +183,20 @@ async function postWithRetries(spec: JsonObject, agent: https.Agent, options: Re
     spec,
     status: { allowed: false },
   }
-  const url = new URL(options.url)
+  const call = { url: options.url, caBundle: btoa(options.ca), review, timeoutMs: TRY_TIMEOUT_MS }
   const { wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = options
   let pause = options.retryBackoff || RETRY_BACKOFF
   for (let tries = 1; ; tries++) {
-    const reply = await exchange(agent, url, stringifyJson(review), TRY_TIMEOUT_MS)
-    const isLost = !reply.ok && reply.status === undefined && reply.reason.endsWith(': EOF')
-    const isRetryable = !reply.ok && (isLost || RETRY_STATUSES.has(reply.status))
-    if (!isRetryable || tries === TRIES) return { reply, tries }
+    const reply = await network.answer(call)
+    if (!isRetryable(reply) || tries === TRIES) return { reply, tries }
     await wait(pause)
     pause *= BACKOFF_FACTOR
   }
+}
+
+function isRetryable(reply: HookReply): boolean {
+  if (reply.type === 'response') return RETRY_STATUSES.has(reply.status)
+  return reply.type === 'failure' && reply.message.endsWith('EOF')
 }
 
 /** Parses a response. `kind` and `apiVersion` must match if present; a missing status denies. */
@@ -217,50 +223,21 @@ function readAnswer(body: string): ReviewStatus {
   }
 }
 
-/** A valid audit annotation key, without its prefix. */
-const AUDIT_KEY = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/
+function enforce(status: ReviewStatus, request: RequestAttributes, context: ChainContext): void {
+  for (const [key, value] of Object.entries(status.auditAnnotations)) {
+    context.annotate(AUDIT_PREFIX + key, value)
+  }
+  if (!status.allowed) throw forbiddenRequest(request, denialText(status.reason))
+}
 
-function outcomeOf(
-  call: ReviewPluginCall,
-  request: AdmissionRequest,
-  { defaultAllow = false }: ReviewPluginOptions,
-): ReviewPluginResult {
-  const { status, failure = 'no answer', code } = call
-  const forbidden = (text: string) => {
-    return { code: 403, message: `pods "${nameOf(request)}" is forbidden: ${text}` }
-  }
-  if (status === undefined) {
-    if (defaultAllow) {
-      const auditAnnotations = { [`${AUDIT_PREFIX}failed-open`]: 'true' }
-      return { call, refusal: undefined, auditAnnotations }
-    }
-    const text = code === undefined || code === 403 ? failure : `Error contacting webhook: ${code}`
-    // The API server does not wrap an error that is already Forbidden.
-    const refusal = code === 403 ? { code, message: text } : forbidden(text)
-    return { call, refusal, auditAnnotations: {} }
-  }
-  const annotations = Object.entries(status.auditAnnotations).filter(([key]) => AUDIT_KEY.test(key))
-  return {
-    call,
-    refusal: status.allowed ? undefined : forbidden(denialText(status.reason)),
-    auditAnnotations: Object.fromEntries(
-      annotations.map(([key, value]) => [AUDIT_PREFIX + key, value]),
-    ),
-  }
+function unanswered({ failure = 'no answer', code }: ReviewPluginCall, request: RequestAttributes) {
+  // The API server does not wrap an error that is already Forbidden.
+  if (code === 403) return new StatusError({ code, reason: 'Forbidden', message: failure })
+  return forbiddenRequest(request, code ? `Error contacting webhook: ${code}` : failure)
 }
 
 function denialText(reason: string): string {
   return reason === ''
     ? 'one or more images rejected by webhook backend'
     : `image policy webhook backend denied one or more images: ${reason}`
-}
-
-/** The Pod's name, or its `generateName` while it has none. */
-function nameOf({ name, object }: AdmissionRequest): string {
-  const metadata = object === null ? undefined : getOwn(object, 'metadata')
-  const [own, generated] = ['name', 'generateName'].map((key) =>
-    isJsonObject(metadata) ? getOwn(metadata, key) : undefined,
-  )
-  const found = [name, own, generated].find((text) => typeof text === 'string' && text !== '')
-  return typeof found === 'string' ? found : 'Unknown'
 }

@@ -5,7 +5,10 @@ import type {
   Operation,
   UserInfo,
 } from '#shared/admission/types.ts'
-import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import type { Catalog } from '#shared/chain/catalog.ts'
+import { objectAt, stringAt } from '#shared/chain/fields.ts'
+import type { ChainRequest } from '#shared/chain/types.ts'
+import type { JsonObject, JsonValue } from '#shared/json.ts'
 
 /** What a client asks the API server to do. */
 export interface Submission {
@@ -28,18 +31,31 @@ const RESOURCES: Readonly<Record<string, string>> = { NetworkPolicy: 'networkpol
 /** The default requesting user. */
 const DEVELOPER: UserInfo = { username: 'dev@example.com', groups: ['system:authenticated'] }
 
+/** A submission as the chain takes it. A kind that is not served gets the chain's 404. */
+export function toChainRequest(submission: Submission, catalog: Catalog): ChainRequest {
+  const { operation, object, oldObject, subResource, userInfo = DEVELOPER, dryRun } = submission
+  const subject = oldObject ?? object ?? {}
+  const served = catalog.resourceOf(stringAt(subject, 'apiVersion'), stringAt(subject, 'kind'))
+  return {
+    operation,
+    resource: served?.gvr ?? resourceOf(kindOf(subject)),
+    subresource: subResource,
+    namespace: stringAt(subject, 'metadata', 'namespace') || submission.namespace,
+    user: userInfo,
+    dryRun,
+    object: object ?? undefined,
+    stored: oldObject ?? undefined,
+  }
+}
+
 /**
- * The AdmissionRequest an API server builds for one webhook call (`object` and `oldObject` as they are at that moment). Every
- * call gets its own uid, so a uid never links two phases. `name` is left out while the object has none: that is what a mutating webhook
- * sees under `generateName`.
+ * An AdmissionRequest around objects as they are written, for calling the engine without an API
+ * server: nothing is defaulted or validated, and any kind will do. Each has its own uid.
  */
-export function toAdmissionRequest(
-  submission: Submission,
-  object: JsonObject | null,
-): AdmissionRequest {
-  const oldObject = submission.oldObject ?? null
+export function toAdmissionRequest(submission: Submission): AdmissionRequest {
+  const { object, oldObject = null } = submission
   const subject = object ?? oldObject ?? {}
-  const metadata = metadataOf(subject)
+  const metadata = objectAt(subject, 'metadata')
   const kind = kindOf(subject)
   const resource = resourceOf(kind)
   const namespace = stringOf(metadata.namespace) ?? submission.namespace
@@ -64,12 +80,6 @@ export function toAdmissionRequest(
   }
 }
 
-/** An object's metadata, or an empty record. */
-function metadataOf(object: JsonObject): JsonObject {
-  const metadata = object.metadata
-  return isJsonObject(metadata) ? metadata : {}
-}
-
 function kindOf(object: JsonObject): GroupVersionKind {
   const [version = '', group = ''] = (stringOf(object.apiVersion) ?? '').split('/').reverse()
   return { group, version, kind: stringOf(object.kind) ?? '' }
@@ -87,29 +97,4 @@ function optionsOf(operation: Operation): JsonValue {
 
 function stringOf(value: JsonValue | undefined): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined
-}
-
-const NAME_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789'
-/** Lengths of a generated name's random suffix and of its prefix, 63 characters in total. */
-const RANDOM_CHARS = 5
-const MAX_PREFIX_CHARS = 58
-
-/** The object as the store completes it between the two phases: a name from `generateName`, uid, creationTimestamp. */
-export function withStoreFields(object: JsonObject, now: number): JsonObject {
-  const metadata = metadataOf(object)
-  const { name, generateName } = metadata
-  const generated =
-    !name && typeof generateName === 'string' && generateName !== ''
-      ? { name: generateName.slice(0, MAX_PREFIX_CHARS) + randomName() }
-      : {}
-  const creationTimestamp = `${new Date(now).toISOString().slice(0, 19)}Z`
-  return {
-    ...object,
-    metadata: { ...metadata, ...generated, uid: crypto.randomUUID(), creationTimestamp },
-  }
-}
-
-function randomName(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(RANDOM_CHARS))
-  return Array.from(bytes, (byte) => NAME_ALPHABET[byte % NAME_ALPHABET.length]).join('')
 }

@@ -4,7 +4,8 @@ import { imagesOf, pod } from '#functions/cli/demo/pod.ts'
 import { admitted, type Played, play, type Scenario } from '#functions/cli/demo/scenario.ts'
 import { SCENARIOS } from '#functions/cli/demo/scenarios/all.ts'
 import { openStage, type Stage } from '#functions/cli/demo/stage.ts'
-import type { Admission, WebhookCall } from '#functions/local/apiserver/server.ts'
+import type { WebhookCall } from '#functions/local/apiserver/calls.ts'
+import type { Admission } from '#functions/local/apiserver/server.ts'
 import { countersign, recorder } from '#test/functions/cli/harness.ts'
 
 let stage: Stage

@@ -151,7 +151,11 @@ describe('a key that an expression gives', () => {
       is: 'attestor by cannot be used: public key: found a reference; references belong in key.kms',
     },
   ])('that $name is an error of the policy', async ({ annotations, is }) => {
-    const found = await verdict(policy(), pod(signed, annotations))
+    // Without an API server, which would not decode a number as an annotation.
+    const engine = await world.engine([policy()])
+    const object = pod(signed, annotations)
+    const final = patched(object, await engine.mutate(requestFor(object), callFor()))
+    const found = said(await engine.validate(requestFor(final), callFor()))
     const [, message] =
       /^Policy asked error: failed to evaluate policy: ([^|]*?)(?: \| .*)?$/.exec(found) ?? []
     if (typeof is === 'string') expect(message).toBe(is)

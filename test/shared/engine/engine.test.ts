@@ -154,13 +154,6 @@ describe('the seal', () => {
       between: (object) => withImage(object, unsigned.pinned),
     },
     {
-      name: 'does not cover another namespace',
-      between: (object) => ({
-        ...withImage(object, unsigned.pinned),
-        metadata: { ...(object.metadata as JsonObject), namespace: 'other' },
-      }),
-    },
-    {
       name: 'does not cover another cluster',
       between: (object) => withImage(object, unsigned.pinned),
       validate: { cluster: 'staging' },
@@ -194,6 +187,16 @@ describe('the seal', () => {
       ...(between && { between }),
       ...(validate && { validate }),
     })
+    expect(validated.allowed).toBe(false)
+    expect(validated.status?.message).toBe('Policy signed failed: every image must be signed')
+  })
+
+  test('does not cover another namespace', async () => {
+    const engine = await world.engine([policyText(world.keys)])
+    const { final } = await admit(engine, podWith([signed.tagged]))
+    const metadata = { ...(final.metadata as JsonObject), namespace: 'other' }
+    const moved = { ...withImage(final, unsigned.pinned), metadata }
+    const validated = await engine.validate(requestFor(moved), callFor())
     expect(validated.allowed).toBe(false)
     expect(validated.status?.message).toBe('Policy signed failed: every image must be signed')
   })

@@ -71,17 +71,29 @@ function apiServer(policy: Partial<Policy> = {}): ApiServer {
   return made
 }
 
-const image = (name: string) => ({ name, image: name })
-const POD: JsonObject = {
+const image = (name: string) => ({ name: name.replace(/\W/g, '-'), image: name })
+const POD = {
   apiVersion: 'v1',
   kind: 'Pod',
   metadata: { name: 'web', namespace: 'shop' },
   spec: {
     containers: [image('a'), image('b')],
     initContainers: [image('i')],
-    ephemeralContainers: [image('e')],
     volumes: [{ name: 'v', image: { reference: 'registry.test/data:1' } }],
   },
+}
+
+const DEBUGGED = {
+  ...POD,
+  metadata: { ...POD.metadata, uid: 'stored' },
+  spec: { ...POD.spec, serviceAccountName: 'default', ephemeralContainers: [image('e')] },
+}
+const labels = { app: 'web' }
+const DEPLOYMENT = {
+  ...POD,
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: POD.spec } },
 }
 
 const create = (object: JsonObject = POD, more: Partial<Submission> = {}): Submission => ({
@@ -101,31 +113,34 @@ describe('which images are asked about', () => {
   })
 
   test.each<[string, Submission, string[] | undefined]>([
-    ['a Pod on update', create(POD, { operation: 'UPDATE', oldObject: POD }), ['a', 'b', 'i']],
+    [
+      'a Pod on update',
+      create(DEBUGGED, { operation: 'UPDATE', oldObject: DEBUGGED }),
+      ['a', 'b', 'i'],
+    ],
     [
       'ephemeral containers alone on their subresource',
-      create(POD, { operation: 'UPDATE', oldObject: POD, subResource: 'ephemeralcontainers' }),
+      create(DEBUGGED, {
+        operation: 'UPDATE',
+        oldObject: DEBUGGED,
+        subResource: 'ephemeralcontainers',
+      }),
       ['e'],
     ],
     [
       'nothing of another subresource',
-      create(POD, { operation: 'UPDATE', oldObject: POD, subResource: 'status' }),
+      create(DEBUGGED, { operation: 'UPDATE', oldObject: DEBUGGED, subResource: 'status' }),
       undefined,
     ],
     ['nothing of what is deleted', create(POD, { operation: 'DELETE', oldObject: POD }), undefined],
-    [
-      'nothing of a Deployment',
-      create({ ...POD, apiVersion: 'apps/v1', kind: 'Deployment' }),
-      undefined,
-    ],
+    ['nothing of a Deployment', create(DEPLOYMENT), undefined],
     [
       'an image as often as it is there',
-      create({ ...POD, spec: { containers: [image('a'), image('a')] } }),
+      create({ ...POD, spec: { containers: [image('a'), { name: 'b', image: 'a' }] } }),
       ['a', 'a'],
     ],
   ])('%s', async (_, submission, images) => {
-    const { allowed } = await apiServer().admit(submission)
-    expect(allowed).toBe(true)
+    expect(await apiServer().admit(submission)).toMatchObject({ allowed: true, message: '' })
     const asked = bodies.map((body) =>
       specIn(body).containers.map((each: JsonObject) => each.image),
     )
@@ -136,14 +151,14 @@ describe('which images are asked about', () => {
     const annotations = {
       'mycluster.image-policy.k8s.io/ticket': '1',
       'image-policy.k8s.io/x': '2',
-      'a.image-policy.k8s.io/': '3',
+      'a.image-policy.k8s.io/y': '3',
       other: '4',
     }
     await apiServer().admit(
       create({ ...POD, metadata: { name: 'web', namespace: 'shop', annotations } }),
     )
     expect(Object.entries(specIn(bodies[0]).annotations)).toEqual([
-      ['a.image-policy.k8s.io/', '3'],
+      ['a.image-policy.k8s.io/y', '3'],
       ['mycluster.image-policy.k8s.io/ticket', '1'],
     ])
   })

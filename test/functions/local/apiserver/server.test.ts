@@ -1,8 +1,8 @@
 import https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { CalledWebhook } from '#functions/local/apiserver/configuration.ts'
 import { type ApiServerOptions, createApiServer } from '#functions/local/apiserver/server.ts'
-import type { CalledWebhook } from '#functions/local/apiserver/webhook.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -102,7 +102,7 @@ describe('createApiServer', () => {
     expect(admission).toMatchObject({ allowed: true, code: 0, message: '' })
     expect(seen.map(({ path }) => path)).toEqual(['/mutate?timeout=5s', '/validate?timeout=5s'])
     const [mutate, validate] = seen.map(({ request }) => request)
-    expect(mutate!.object).toEqual(pod('web', 'web'))
+    expect(mutate!.object).toMatchObject(pod('web', 'web'))
     expect(validate!.object).toMatchObject({ spec: { containers: [{ image: 'web@sha256:1' }] } })
     expect(validate!.uid).not.toBe(mutate!.uid)
     expect(admission.object).toEqual(validate!.object)
@@ -124,7 +124,16 @@ describe('createApiServer', () => {
       namespace: 'shop',
       operation: 'CREATE',
       userInfo: { username: 'dev@example.com', groups: ['system:authenticated'] },
-      object: pod('web', 'web'),
+      object: {
+        ...pod('web', 'web'),
+        spec: expect.objectContaining({
+          containers: [
+            expect.objectContaining({ name: 'web', image: 'web', imagePullPolicy: 'Always' }),
+          ],
+          serviceAccountName: 'default',
+        }),
+        status: {},
+      },
       oldObject: null,
       dryRun: false,
       options: { kind: 'CreateOptions', apiVersion: 'meta.k8s.io/v1' },
@@ -146,6 +155,7 @@ describe('createApiServer', () => {
     expect(validate!.object!.metadata).toEqual({
       generateName: 'web-',
       name: validate!.name,
+      generation: 1,
       namespace: 'shop',
       uid: expect.stringMatching(/^[0-9a-f-]{36}$/),
       creationTimestamp: '2030-01-02T03:04:05Z',
