@@ -1,12 +1,22 @@
-import type { AdmissionRequest } from '#shared/admission/types.ts'
-import { compile } from '#shared/cel/compile/compile.ts'
-import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
-import { loadRegex } from '#shared/cel/regex/load.ts'
-import { plan } from '#shared/cel/run/plan/profile.ts'
-import type { Program } from '#shared/cel/run/program.ts'
+import { chainOf } from '#functions/local/apiserver/server.ts'
+import { parseReview } from '#shared/admission/review.ts'
+import { ADMISSION_API_VERSION, type AdmissionRequest } from '#shared/admission/types.ts'
+import type { RequestAttributes } from '#shared/chain/context.ts'
+import { objectAt, typeMetaOf } from '#shared/chain/fields.ts'
+import { criteriaOf, matchRequest } from '#shared/chain/match.ts'
+import { validatingPolicies } from '#shared/chain/policies/validating.ts'
+import { convertedTo, reviewRequest } from '#shared/chain/review.ts'
+import { pastContext } from '#shared/chain/server/stored.ts'
+import { StatusError } from '#shared/chain/status.ts'
+import type { StepReport } from '#shared/chain/trace.ts'
+import { type Hook, hooksOf } from '#shared/chain/webhooks/hook.ts'
+import { selectHook } from '#shared/chain/webhooks/select.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { webhookEnvironment } from '#shared/webhook/conditions.ts'
+import type { CompanionPolicy } from '#shared/webhook/companion/objects.ts'
 import type { Webhook } from '#shared/webhook/types.ts'
+
+// Single stages of the admission chain, so that a sketch of an object will do and one webhook's
+// refusal does not hide what becomes of the next.
 
 /** A request to the API server, in the version that the client used. */
 export interface Asked {
@@ -37,173 +47,105 @@ export interface Form {
 /** The result of matching. `refused`: a match condition failed and the request is rejected. */
 export type Call = { sent: Form } | 'not called' | 'refused'
 
-/** Resources that are served in more than one way; all others in one. */
-const SERVED: Readonly<Record<string, readonly Form[]>> = {
-  widgets: [
-    { group: 'example.com', version: 'v1', kind: 'Widget' },
-    { group: 'example.com', version: 'v2', kind: 'Widget' },
-  ],
-  events: [
-    { group: '', version: 'v1', kind: 'Event' },
-    { group: 'events.k8s.io', version: 'v1', kind: 'Event' },
-  ],
-}
+const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } }
+const NAMESPACES = { 'team-a': { tier: 'gold' }, 'team-b': {}, 'kube-system': { tier: 'gold' } }
 
-/** Labels of the namespaces of this cluster, but for their names. */
-const NAMESPACES: Readonly<Record<string, Record<string, string>>> = {
-  'team-a': { tier: 'gold' },
-  'team-b': {},
-  'kube-system': { tier: 'gold' },
-}
-
-/** The other forms of what is asked for, in the order in which they are tried. */
-export function equivalents({ group, version, resource }: Asked): readonly Form[] {
-  const all = Object.hasOwn(SERVED, resource) ? (SERVED[resource] ?? []) : []
-  return all.filter((form) => form.group !== group || form.version !== version)
-}
-
-/** A rule of a webhook or a policy, as far as it decides what is sent. */
-export interface Rule {
-  apiGroups: readonly string[]
-  apiVersions: readonly string[]
-  operations: readonly string[]
-  resources: readonly string[]
-  scope?: string
-}
-
-/** The group and version in which rules match a request: exact first, then equivalents. */
-export function formFor(
-  rules: readonly Rule[],
-  matchPolicy: string,
-  asked: Asked,
-): Form | undefined {
-  const own: Form = asked
-  if (rules.some((rule) => ruleMatches(rule, asked, own))) return own
-  if (matchPolicy !== 'Equivalent') return undefined
-  for (const rule of rules) {
-    const found = equivalents(asked).find((form) => ruleMatches(rule, asked, form))
-    if (found !== undefined) return found
-  }
-  return undefined
-}
-
-function ruleMatches(rule: Rule, asked: Asked, form: Form): boolean {
-  const has = (list: readonly string[], value: string) => list.includes('*') || list.includes(value)
-  const isNamespaces = form.group === '' && asked.resource === 'namespaces'
-  const isCluster = isNamespaces || asked.namespace === ''
-  const inScope =
-    rule.scope === undefined || rule.scope === '*' || (rule.scope === 'Cluster') === isCluster
-  return (
-    inScope &&
-    has(rule.operations, asked.operation) &&
-    has(rule.apiGroups, form.group) &&
-    has(rule.apiVersions, form.version) &&
-    rule.resources.some((entry) => {
-      const [resource, sub = ''] = entry.split('/')
-      return (
-        (resource === '*' || resource === asked.resource) &&
-        (sub === '*' || sub === asked.subResource)
-      )
-    })
-  )
-}
-
-type Selector = Webhook['namespaceSelector']
-
-function selects(selector: Selector, labels: Readonly<Record<string, string>>): boolean {
-  const { matchLabels = {}, matchExpressions = [] } = selector
-  return (
-    Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
-    matchExpressions.every(({ key, operator, values = [] }) => {
-      const value = labels[key]
-      if (operator === 'Exists') return value !== undefined
-      if (operator === 'DoesNotExist') return value === undefined
-      const isListed = value !== undefined && values.includes(value)
-      return operator === 'In' ? isListed : !isListed
-    })
-  )
-}
-
-/** Labels of the namespace that a request is in; of a Namespace its own. */
-export function namespaceLabels(asked: Asked): Record<string, string> {
-  const labels = asked.resource === 'namespaces' ? asked.labels : NAMESPACES[asked.namespace]
-  return { ...labels, 'kubernetes.io/metadata.name': asked.namespace }
-}
-
-export function selectsNamespace(selector: Selector, asked: Asked): boolean {
-  if (asked.namespace === '' && asked.resource !== 'namespaces') return true
-  return selects(selector, namespaceLabels(asked))
-}
-
-/** The review that a call sends. */
-export function reviewOf(asked: Asked, form: Form): AdmissionRequest {
-  const { group, version, kind, resource, operation, namespace, labels, subResource } = asked
-  const apiVersion = form.group === '' ? form.version : `${form.group}/${form.version}`
-  const name = resource === 'namespaces' ? namespace : 'x'
-  const { owner, spec = {}, oldSpec = spec } = asked
-  const metadata = { name, labels, ...(owner && { ownerReferences: [owner] }) }
-  const object = { apiVersion, kind: form.kind, metadata, spec }
-  return {
-    uid: 'u',
-    kind: { group: form.group, version: form.version, kind: form.kind },
-    resource: { group: form.group, version: form.version, resource },
-    ...(subResource !== '' && { subResource, requestSubResource: subResource }),
-    requestKind: { group, version, kind },
-    requestResource: { group, version, resource },
+function definitionOf(kind: string, plural: string): JsonObject {
+  const versions = ['v1', 'v2'].map((name) => ({
     name,
-    ...(namespace !== '' && { namespace }),
+    served: true,
+    storage: name === 'v1',
+    schema,
+  }))
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.example.com` },
+    spec: { group: 'example.com', scope: 'Namespaced', names: { kind, plural }, versions },
+  }
+}
+
+const { cluster } = await chainOf([
+  definitionOf('Widget', 'widgets'),
+  definitionOf('Deployment', 'deployments'),
+  ...Object.entries(NAMESPACES).map(([name, labels]) => ({
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name, labels },
+  })),
+])
+const context = pastContext(cluster, 0)
+
+/** Labels of the namespace that a request is in; of a Namespace that is written, its own. */
+export function namespaceLabels({ resource, operation, namespace, labels }: Asked): JsonObject {
+  return resource === 'namespaces' && operation !== 'DELETE'
+    ? { ...labels, 'kubernetes.io/metadata.name': namespace }
+    : objectAt(context.namespace(namespace), 'metadata', 'labels')
+}
+
+function attributesOf(asked: Asked): RequestAttributes {
+  const { operation, namespace, owner, spec = {}, oldSpec = spec } = asked
+  const resource = cluster.catalog.resource(asked, asked.subResource)!
+  const { name, labels } =
+    asked.resource === 'namespaces'
+      ? { name: namespace, labels: namespaceLabels(asked) }
+      : { name: 'x', labels: asked.labels }
+  const metadata = { name, labels, ...(owner && { ownerReferences: [owner] }) }
+  const object = { ...typeMetaOf(resource.kind.gvk), metadata, spec }
+  return {
     operation,
-    userInfo: { username: asked.user },
+    resource,
+    namespace,
+    name,
+    user: { username: asked.user },
+    dryRun: false,
     object: operation === 'DELETE' ? null : object,
     oldObject: operation === 'CREATE' ? null : { ...object, spec: oldSpec },
-    dryRun: false,
     options: null,
   }
 }
 
-const programs = new Map<string, Program>()
-
-async function programOf(expression: string): Promise<Program> {
-  const known = programs.get(expression)
-  if (known !== undefined) return known
-  const regex = await loadRegex()
-  const compiled = compile(expression, webhookEnvironment(undefined, regex), {
-    allowedTypes: ['bool'],
-  })
-  if (!compiled.ok) throw new TypeError(`${expression}: ${JSON.stringify(compiled.issues)}`)
-  const planned = plan(compiled.checked, {
-    profile: 'kubernetes',
-    implementations: kubernetesLibrary,
-    regex,
-  })
-  if (!planned.ok) throw new TypeError(planned.message)
-  programs.set(expression, planned.program)
-  return planned.program
+/** The form in which match constraints take a request; undefined if they do not match. */
+export function formFor(constraints: object, asked: Asked): Form | undefined {
+  const criteria = criteriaOf({ ...constraints }, 'resourceRules')
+  const match = matchRequest(criteria, attributesOf(asked), context)
+  return match.isMatch ? match.resource.kind.gvk : undefined
 }
 
+/** The review that a call sends. */
+export function reviewOf(asked: Asked, form: Form): AdmissionRequest {
+  const matched = cluster.catalog.resource({ ...asked, ...form }, asked.subResource)!
+  const converted = convertedTo(matched, attributesOf(asked), context)
+  const request = { uid: 'u', ...reviewRequest(matched, converted) }
+  return parseReview({ apiVersion: ADMISSION_API_VERSION, kind: 'AdmissionReview', request })
+}
+
+const hooks = new WeakMap<Webhook, Hook[]>()
+const inputOf = (object: object) => [{ object: { ...object } }]
+
 /** Whether and how an API server calls a webhook, by its rules, selectors and match conditions. */
-export async function callOf(webhook: Webhook, asked: Asked): Promise<Call> {
-  if (!selectsNamespace(webhook.namespaceSelector, asked)) return 'not called'
-  // Labels of the object are the same before and after here.
-  if (!selects(webhook.objectSelector, asked.labels)) return 'not called'
-  const sent = formFor(webhook.rules, webhook.matchPolicy, asked)
-  if (sent === undefined) return 'not called'
-  const review = reviewOf(asked, sent)
-  const { object, oldObject, options: _, ...request } = review
-  // The object is converted, the resource stays the one that was asked for; there is never a namespace.
-  const { requestResource } = review
-  const activation = {
-    object,
-    oldObject,
-    request: { ...request, resource: requestResource ?? review.resource },
-    namespaceObject: null,
+export function callOf(webhook: Webhook, asked: Asked): Call {
+  const own =
+    hooks.get(webhook) ?? hooksOf(inputOf({ webhooks: [webhook] }), 'validate', cluster.minor)
+  hooks.set(webhook, own)
+  try {
+    const invocation = selectHook(own[0]!, attributesOf(asked), context)
+    return invocation ? { sent: invocation.matched.kind.gvk } : 'not called'
+  } catch (thrown) {
+    if (thrown instanceof StatusError) return 'refused'
+    throw thrown
   }
-  let hasErrors = false
-  for (const { expression } of webhook.matchConditions ?? []) {
-    const result = (await programOf(expression)).evaluate(activation)
-    if (result.kind === 'error') hasErrors = true
-    else if (result.value !== true) return 'not called'
-  }
-  if (!hasErrors) return { sent }
-  return webhook.failurePolicy === 'Fail' ? 'refused' : 'not called'
+}
+
+/** What a policy makes of a request with these attributes, under the action Warn. */
+export function policyStep(
+  policy: CompanionPolicy,
+  asked: Asked,
+  attributes: Partial<RequestAttributes>,
+): StepReport {
+  const binding = { spec: { policyName: policy.metadata.name, validationActions: ['Warn'] } }
+  const steps: StepReport[] = []
+  const run = validatingPolicies(inputOf(policy), inputOf(binding), cluster)
+  run({ ...attributesOf(asked), ...attributes }, { ...context, report: (step) => steps.push(step) })
+  return steps[0]!
 }

@@ -1,15 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { compile } from '#shared/cel/compile/compile.ts'
-import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
-import { loadRegex } from '#shared/cel/regex/load.ts'
-import { plan } from '#shared/cel/run/plan/profile.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
 import { companionPolicies } from '#shared/webhook/companion/generate.ts'
 import type { CompanionPolicy } from '#shared/webhook/companion/objects.ts'
-import { webhookEnvironment } from '#shared/webhook/conditions.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import type { WebhookOptions } from '#shared/webhook/types.ts'
-import { type Asked, formFor, selectsNamespace } from './api-server.ts'
+import { type Asked, formFor, policyStep } from './api-server.ts'
 import { compiled, POD_RULE, type PolicyText } from './policies.ts'
 
 const OPTIONS: WebhookOptions = {
@@ -55,34 +50,18 @@ interface Request {
 }
 
 /** Whether the API server would find the object right: conditions first, then validations. */
-async function allows(
-  { spec }: CompanionPolicy,
-  { object, oldObject, username, groups, kind, group }: Request,
-): Promise<boolean | 'skipped'> {
-  const regex = await loadRegex()
-  const run = (source: string): unknown => {
-    const result = compile(source, webhookEnvironment(undefined, regex), { allowedTypes: ['bool'] })
-    if (!result.ok) throw new TypeError(JSON.stringify(result.issues))
-    const planned = plan(result.checked, {
-      profile: 'kubernetes',
-      implementations: kubernetesLibrary,
-      regex,
-    })
-    if (!planned.ok) throw new TypeError(planned.message)
-    const outcome = planned.program.evaluate({
-      object: object ?? null,
-      oldObject: oldObject ?? null,
-      request: {
-        kind: { group: group ?? '', version: 'v1', kind: kind ?? 'Pod' },
-        userInfo: { username: username ?? 'jane', ...(groups && { groups }) },
-      },
-    })
-    if (outcome.kind === 'error') throw new TypeError(outcome.message)
-    return outcome.value
-  }
-  if (!(spec.matchConditions ?? []).every(({ expression }) => run(expression) === true))
-    return 'skipped'
-  return spec.validations.every(({ expression }) => run(expression) === true)
+function allows(policy: CompanionPolicy, request: Request): boolean | 'skipped' {
+  const { object, oldObject, username = 'jane', groups, kind = 'Pod', group = '' } = request
+  const resource = `${kind.toLowerCase()}s`
+  const asked: Asked = { ...POD, group, resource, operation: oldObject ? 'UPDATE' : 'CREATE' }
+  const { outcome, expressions = [] } = policyStep(policy, asked, {
+    object: { ...object },
+    oldObject: oldObject ? { ...oldObject } : null,
+    user: { username, ...(groups && { groups }) },
+  })
+  expect(expressions).not.toEqual([])
+  expect(expressions.filter(({ error }) => error)).toEqual([])
+  return outcome === 'skipped' ? outcome : outcome === 'passed'
 }
 
 const pod = (annotations?: Record<string, string>) => ({
@@ -168,7 +147,7 @@ describe('a policy that keeps users from writing our annotations', () => {
     },
   ])('$name', async ({ request, allowed }) => {
     const policy = await policyNamed(documents, 'annotations.countersign.dev')
-    expect(await allows(policy, request)).toBe(allowed)
+    expect(allows(policy, request)).toBe(allowed)
   })
 
   test.each([
@@ -179,7 +158,7 @@ describe('a policy that keeps users from writing our annotations', () => {
     const policy = await policyNamed([{ spec: everything }], 'annotations.countersign.dev')
     const object = { ...pod(BOTH), ...(spec && { spec }) }
     const request = { kind, group: 'example.com', object, oldObject: object }
-    expect(await allows(policy, request)).toBe(allowed)
+    expect(allows(policy, request)).toBe(allowed)
   })
 
   test.each([
@@ -205,7 +184,7 @@ describe('a policy that keeps users from writing our annotations', () => {
       object: deployment(image, BOTH),
       oldObject: deployment('a'),
     }
-    expect(await allows(policy, request)).toBe(allowed)
+    expect(allows(policy, request)).toBe(allowed)
   })
 
   test('updates that conditions leave out are said aloud, since nothing can tell who wrote then', async () => {
@@ -327,12 +306,8 @@ describe('a policy that keeps users from writing our annotations', () => {
     },
   ])('$name: $allowed', async ({ asked, request, allowed }) => {
     const policy = await policyNamed(documents, 'annotations.countersign.dev')
-    const { resourceRules, matchPolicy, namespaceSelector } = policy.spec.matchConstraints
-    const one = { ...POD, ...asked }
-    const isAsked =
-      selectsNamespace(namespaceSelector, one) &&
-      formFor(resourceRules, matchPolicy, one) !== undefined
-    expect(isAsked ? await allows(policy, request) : 'not asked').toBe(allowed)
+    const isAsked = formFor(policy.spec.matchConstraints, { ...POD, ...asked }) !== undefined
+    expect(isAsked ? allows(policy, request) : 'not asked').toBe(allowed)
   })
 
   test('it is about no namespace in which the mutate phase is never called', async () => {
@@ -479,7 +454,7 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     },
   ])('$name', async ({ object, allowed }) => {
     const policy = await policyNamed(documents, 'failed-open.')
-    expect(await allows(policy, { object })).toBe(allowed)
+    expect(allows(policy, { object })).toBe(allowed)
   })
 
   test.each([
@@ -487,7 +462,7 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     { name: 'one that has lost its outcomes is told of', old: pod(BOTH), allowed: false },
   ])('$name', async ({ old, allowed }) => {
     const policy = await policyNamed(documents, 'failed-open.')
-    expect(await allows(policy, { object: pod(), oldObject: old })).toBe(allowed)
+    expect(allows(policy, { object: pod(), oldObject: old })).toBe(allowed)
   })
 
   test('it is asked about what the webhook is called for, warns, and is there for what fails open alone', async () => {

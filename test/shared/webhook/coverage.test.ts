@@ -9,15 +9,7 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { companionPolicies } from '#shared/webhook/companion/generate.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import type { Webhook, WebhookOptions, WebhookPhase } from '#shared/webhook/types.ts'
-import {
-  type Asked,
-  callOf,
-  type Form,
-  formFor,
-  namespaceLabels,
-  reviewOf,
-  selectsNamespace,
-} from './api-server.ts'
+import { type Asked, callOf, type Form, formFor, namespaceLabels, reviewOf } from './api-server.ts'
 import { type PolicyText, policyDocument } from './policies.ts'
 
 const NOT_SYSTEM = {
@@ -215,7 +207,7 @@ async function wanted(policies: readonly CompiledPolicy[], one: Asked) {
   if (first === undefined) throw new TypeError('no policy')
   const { matchPolicy = 'Equivalent' } = first.matchConstraints
   const rules = policies.flatMap(({ matchConstraints }) => matchConstraints.resourceRules)
-  const form = formFor(rules, matchPolicy, one)
+  const form = formFor({ resourceRules: rules, matchPolicy }, one)
   if (form === undefined) return { form, matched: [] }
   return { form, matched: await matching(policies, one, form) }
 }
@@ -262,7 +254,7 @@ async function check(
   phase: WebhookPhase,
   one: Asked,
 ) {
-  const calls = await Promise.all(webhooks.map((webhook) => callOf(webhook, one)))
+  const calls = webhooks.map((webhook) => callOf(webhook, one))
   const keys = new Set(policies.map(policyKey))
   for (const key of keys) {
     const forms = policies.filter((policy) => policyKey(policy) === key)
@@ -289,7 +281,7 @@ async function check(
       expect(webhook.failurePolicy, about).toBe(policy.failurePolicy)
     }
     const alone = await wanted(forms, one)
-    if (!selectsNamespace(NOT_SYSTEM, one)) {
+    if (one.namespace === 'kube-system') {
       expect(
         calls.every((call) => call === 'not called'),
         `${about}: left out`,
@@ -366,16 +358,9 @@ describe('the webhooks of any set of policies', () => {
               : [],
           )
           for (const one of requests) {
-            const isAbout = refusing.some(
-              ({ resourceRules, matchPolicy, namespaceSelector }) =>
-                selectsNamespace(namespaceSelector, one) &&
-                formFor(resourceRules, matchPolicy, one) !== undefined,
-            )
-            if (!isAbout) continue
+            if (!refusing.some((constraints) => formFor(constraints, one))) continue
             expect(one).toMatchObject({ operation: 'UPDATE', subResource: '' })
-            const calls = await Promise.all(
-              mutating.webhooks.map((webhook) => callOf(webhook, one)),
-            )
+            const calls = mutating.webhooks.map((webhook) => callOf(webhook, one))
             expect(calls.every((call) => call === 'not called')).toBe(true)
           }
         },

@@ -33,7 +33,7 @@ async function called(specs: Record<string, unknown>[], what: Partial<Asked>): P
   const calls = []
   for (const [phase, { webhooks }] of Object.entries({ mutate: mutating, validate: validating })) {
     for (const webhook of webhooks) {
-      const call = await callOf(webhook, asked)
+      const call = callOf(webhook, asked)
       expect(call).not.toBe('refused')
       if (call !== 'not called') calls.push(`${phase} ${webhook.failurePolicy}`)
     }
