@@ -1,4 +1,4 @@
-import { fromBase64, fromUtf8, toBase64, utf8 } from '../bytes.ts'
+import { toBase64, utf8 } from '../bytes.ts'
 import { unreachable } from '../errors.ts'
 import {
   copyJson,
@@ -7,7 +7,6 @@ import {
   isJsonObject,
   type JsonObject,
   type JsonValue,
-  parseJson,
   setOwn,
   stringifyJson,
 } from '../json.ts'
@@ -18,26 +17,6 @@ import type { JsonPatchOperation } from './types.ts'
 /** The base64 of a JSON patch, as `response.patch` carries it. */
 export function encodePatch(patch: readonly JsonPatchOperation[]): string {
   return toBase64(utf8(stringifyJson([...patch])))
-}
-
-/**
- * The operations of a base64 JSON patch. Throws `PATCH_INVALID` when it is not base64 of a JSON list of objects, which is all that
- * the API server checks before it applies a patch: an operation that makes no sense is for `applyPatch` to refuse.
- */
-export function decodePatch(base64: string): JsonPatchOperation[] {
-  const bytes = fromBase64(base64)
-  if (bytes === undefined) throw patchInvalid('the patch is not base64')
-  let value: JsonValue
-  try {
-    value = parseJson(fromUtf8(bytes))
-  } catch (cause) {
-    throw patchInvalid('the patch is not JSON', cause)
-  }
-  if (!Array.isArray(value) || !value.every(isJsonObject)) {
-    throw patchInvalid('the patch is not a list of operations')
-  }
-  // `applyPatch` checks each operation when its turn comes, as the API server does.
-  return value as JsonPatchOperation[]
 }
 
 /** `maxCopyBytes` bounds what all copy operations together may add. */

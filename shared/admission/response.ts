@@ -1,6 +1,4 @@
-import { fromBase64 } from '../bytes.ts'
-import { AdmissionError, type ErrorCode, type Fault } from '../errors.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import type { AdmissionError, ErrorCode, Fault } from '../errors.ts'
 import {
   MAX_AUDIT_VALUE_CHARS,
   MAX_CAUSE_CHARS,
@@ -9,13 +7,12 @@ import {
   MAX_WARNING_CHARS,
   MAX_WARNINGS_CHARS,
 } from '../limits/review.ts'
-import { decodePatch, encodePatch } from './patch.ts'
+import { encodePatch } from './patch.ts'
 import {
   ADMISSION_API_VERSION,
   type AdmissionResponse,
   type AdmissionStatus,
   type Decision,
-  type JsonPatchOperation,
 } from './types.ts'
 
 /** The webhook that answers: only a mutating one may return a patch. */
@@ -195,98 +192,4 @@ function cut(text: string, max: number): string {
   if (text.length <= max) return text
   const characters = [...text]
   return characters.length <= max ? text : `${characters.slice(0, max - 1).join('')}…`
-}
-
-/** An answer that the API server accepts. */
-export interface VerifiedResponse {
-  allowed: boolean
-  patch: readonly JsonPatchOperation[]
-  /** As the webhook sent it: the API server forces `code` to at least 400 and `status` to `Failure` on denial. */
-  status: { [key: string]: JsonValue } | undefined
-  warnings: readonly string[]
-  auditAnnotations: Readonly<Record<string, string>>
-}
-
-/**
- * Checks a webhook's answer as the API server does, with its messages. Throws `RESPONSE_INVALID`
- * where that reports a failed call, and `PATCH_INVALID` for a patch that cannot be decoded.
- */
-export function verifyResponse(review: JsonValue, uid: string, phase: Phase): VerifiedResponse {
-  const response = isJsonObject(review) ? getOwn(review, 'response') : undefined
-  if (!isJsonObject(review) || !isJsonObject(response)) throw invalid('webhook response was absent')
-  const answeredUid = getOwn(response, 'uid') ?? ''
-  if (answeredUid !== uid) {
-    throw invalid(`expected response.uid="${uid}", got "${String(answeredUid)}"`)
-  }
-  const found = groupVersionKind(getOwn(review, 'apiVersion'), getOwn(review, 'kind'))
-  const expected = groupVersionKind(ADMISSION_API_VERSION, 'AdmissionReview')
-  if (found !== expected) throw invalid(`expected webhook response of ${expected}, got ${found}`)
-  const patch = verifyPatch(response, phase)
-  return {
-    allowed: getOwn(response, 'allowed') === true,
-    patch: patch === undefined ? [] : decodePatch(patch),
-    status: objectOrUndefined(getOwn(response, 'status')),
-    warnings: listOf(getOwn(response, 'warnings')),
-    auditAnnotations: textsOf(getOwn(response, 'auditAnnotations')),
-  }
-}
-
-/** The base64 patch, or undefined for "no change". */
-function verifyPatch(response: { [key: string]: JsonValue }, phase: Phase): string | undefined {
-  const patch = getOwn(response, 'patch') ?? undefined
-  const type = getOwn(response, 'patchType') ?? undefined
-  if (patch !== undefined && (typeof patch !== 'string' || fromBase64(patch) === undefined)) {
-    throw invalid('response.patch is not base64')
-  }
-  // Go decodes an empty string to no bytes at all.
-  const hasPatch = patch !== undefined && patch !== ''
-  if (phase === 'validate') {
-    if (hasPatch) throw invalid('validating webhook may not return response.patch')
-    if (type !== undefined) throw invalid('validating webhook may not return response.patchType')
-    return undefined
-  }
-  if (hasPatch && type === undefined) {
-    throw invalid('webhook returned response.patch but not response.patchType')
-  }
-  if (!hasPatch && type !== undefined) {
-    throw invalid('webhook returned response.patchType but not response.patch')
-  }
-  if (type !== undefined && type !== 'JSONPatch') {
-    const text = typeof type === 'string' ? type : ''
-    throw invalid(
-      text === ''
-        ? 'webhook returned invalid response.patchType of ""'
-        : `unsupported patch type ${JSON.stringify(text)}`,
-    )
-  }
-  return hasPatch ? patch : undefined
-}
-
-/** `group/version, Kind=kind` as Go prints it; both missing print `/, Kind=`. */
-function groupVersionKind(apiVersion: JsonValue | undefined, kind: JsonValue | undefined): string {
-  const text = typeof apiVersion === 'string' ? apiVersion : ''
-  const [group, version] = text.includes('/') ? text.split('/', 2) : ['', text]
-  return `${group}/${version}, Kind=${typeof kind === 'string' ? kind : ''}`
-}
-
-function invalid(message: string): AdmissionError {
-  return new AdmissionError('RESPONSE_INVALID', message)
-}
-
-function objectOrUndefined(value: JsonValue | undefined): { [key: string]: JsonValue } | undefined {
-  return isJsonObject(value) ? value : undefined
-}
-
-function listOf(value: JsonValue | undefined): string[] {
-  return Array.isArray(value)
-    ? value.filter((item): item is string => typeof item === 'string')
-    : []
-}
-
-function textsOf(value: JsonValue | undefined): Record<string, string> {
-  const out: Record<string, string> = Object.create(null)
-  for (const [key, member] of Object.entries(isJsonObject(value) ? value : {})) {
-    if (typeof member === 'string') out[key] = member
-  }
-  return out
 }

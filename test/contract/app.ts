@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { acceptedResponse } from '#functions/local/apiserver/response.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
-import { type Phase, verifyResponse } from '#shared/admission/response.ts'
-import { type JsonObject, parseJson } from '#shared/json.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { pod, review, UID } from '#test/fakes/review.ts'
 import { TOKEN } from './deploy.ts'
 import { type Answer, opened, type Sent, STAGE, type Target } from './targets.ts'
@@ -294,7 +295,7 @@ export async function bothPhases(target: Target, { images, registry }: World): P
 /** The answer after every check the API server makes. */
 function verified({ status, text }: Answer, phase: Phase, uid = UID) {
   expect(status).toBe(200)
-  return verifyResponse(parseJson(text), uid, phase)
+  return acceptedResponse(text, uid, phase)
 }
 
 function expectDenial(answer: Answer, phase: Phase, code: number): void {

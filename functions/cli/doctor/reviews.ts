@@ -1,9 +1,10 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
+import { type AcceptedResponse, acceptedResponse } from '#functions/local/apiserver/response.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
-import { type Phase, type VerifiedResponse, verifyResponse } from '#shared/admission/response.ts'
-import { toAdmissionError } from '#shared/errors.ts'
-import { type JsonObject, parseJson } from '#shared/json.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { CallFailure } from '#shared/chain/webhooks/failure.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Caller, TimedResponse } from './caller.ts'
@@ -32,7 +33,7 @@ export interface Probe {
 
 /** A review's response after the API server's validation of it. */
 type Reviewed =
-  | { status: 'answered'; response: VerifiedResponse; answered: TimedResponse }
+  | { status: 'answered'; response: AcceptedResponse; answered: TimedResponse }
   | { status: 'unusable'; reason: string; answered: TimedResponse }
 
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
@@ -51,11 +52,12 @@ export async function review(
   try {
     return {
       status: 'answered',
-      response: verifyResponse(parseJson(answered.text), uid, phase),
+      response: acceptedResponse(answered.text, uid, phase),
       answered,
     }
   } catch (thrown) {
-    return { status: 'unusable', reason: toAdmissionError(thrown, 'reading').message, answered }
+    if (!(thrown instanceof CallFailure)) throw thrown
+    return { status: 'unusable', reason: truncated(thrown.message), answered }
   }
 }
 

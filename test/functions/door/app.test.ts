@@ -3,8 +3,9 @@ import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#functions/config/parse.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { type AppOptions, createApp, type Transport } from '#functions/door/app.ts'
+import { acceptedResponse } from '#functions/local/apiserver/response.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import { admitted, denied, verifyResponse } from '#shared/admission/response.ts'
+import { admitted, denied } from '#shared/admission/response.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
@@ -426,7 +427,9 @@ describe('whatever comes', () => {
         }
         const value = parseJson(text)
         const { uid } = JSON.parse(text).response
-        expect(verifyResponse(value, uid, 'validate').allowed).toBe(calls.length === 1)
+        expect(acceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
+          calls.length === 1,
+        )
       }),
       { numRuns: 300 },
     )

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { applyPatch, decodePatch, encodePatch } from '#shared/admission/patch.ts'
+import { applyPatch, encodePatch } from '#shared/admission/patch.ts'
 import { escapePointer, unescapePointer } from '#shared/admission/pointer.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import {
@@ -271,7 +271,7 @@ describe('applyPatch', () => {
   })
 
   test('a missing value adds null', () => {
-    const patch = decodePatch(btoa('[{"op":"add","path":"/x"}]'))
+    const patch = [{ op: 'add', path: '/x' }]
     expect(applyPatch({}, patch)).toEqual({ x: null })
   })
 
@@ -311,24 +311,14 @@ describe('applyPatch', () => {
   })
 })
 
-describe('encodePatch and decodePatch', () => {
-  test('one undoes the other', () => {
+describe('encodePatch', () => {
+  test('gives the base64 of the operations as JSON', () => {
     const patch = [
       add('/a~1b', { ü: [1, new JsonDouble(1), 2n ** 60n] }),
       remove('/c'),
       move('/d', '/e'),
     ]
-    expect(decodePatch(encodePatch(patch))).toStrictEqual(patch)
-  })
-
-  test.each([
-    { name: 'not base64', text: '!!!' },
-    { name: 'not UTF-8', text: btoa('\u00ff\u00fe') },
-    { name: 'not JSON', text: btoa('[{') },
-    { name: 'not a list', text: btoa('null') },
-    { name: 'a list of numbers', text: btoa('[1]') },
-  ])('refuses what is $name', ({ text }) => {
-    expect(() => decodePatch(text)).toThrow(expect.objectContaining({ code: 'PATCH_INVALID' }))
+    expect(parseJson(Buffer.from(encodePatch(patch), 'base64').toString())).toStrictEqual(patch)
   })
 })
 

@@ -1,22 +1,21 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { acceptedResponse } from '#functions/local/apiserver/response.ts'
 import {
   admitted,
   denied,
   errorDecision,
   type Phase,
   toReview,
-  verifyResponse,
 } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
-import type { JsonValue } from '#shared/json.ts'
 
 const UID = '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10'
 
 /** What the API server makes of a decision. */
 function received(decision: Decision, phase: Phase = 'mutate') {
-  return verifyResponse(toReview(UID, decision, phase) as unknown as JsonValue, UID, phase)
+  return acceptedResponse(JSON.stringify(toReview(UID, decision, phase)), UID, phase)
 }
 
 describe('toReview', () => {
@@ -258,111 +257,5 @@ describe('errorDecision', () => {
       message: 'bad',
       field: 'a[3]',
     })
-  })
-})
-
-describe('verifyResponse', () => {
-  const good = { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview' }
-  const answer = (response: { [key: string]: JsonValue }): JsonValue => ({
-    ...good,
-    response: { uid: UID, allowed: true, ...response },
-  })
-
-  test.each<{ name: string; review: JsonValue; phase?: Phase; message: string }>([
-    { name: 'no response', review: { ...good }, message: 'webhook response was absent' },
-    {
-      name: 'a null response',
-      review: { ...good, response: null },
-      message: 'webhook response was absent',
-    },
-    { name: 'not even an object', review: 'ok', message: 'webhook response was absent' },
-    {
-      name: 'another uid',
-      review: answer({ uid: 'x' }),
-      message: `expected response.uid="${UID}", got "x"`,
-    },
-    {
-      name: 'no uid',
-      review: { ...good, response: { allowed: true } },
-      message: `expected response.uid="${UID}", got ""`,
-    },
-    {
-      name: 'no apiVersion and kind',
-      review: { response: { uid: UID } },
-      message:
-        'expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got /, Kind=',
-    },
-    {
-      name: 'v1beta1',
-      review: { ...good, apiVersion: 'admission.k8s.io/v1beta1', response: { uid: UID } },
-      message:
-        'expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got admission.k8s.io/v1beta1, Kind=AdmissionReview',
-    },
-    {
-      name: 'a patch without type',
-      review: answer({ patch: 'W10=' }),
-      message: 'webhook returned response.patch but not response.patchType',
-    },
-    {
-      name: 'a type without patch',
-      review: answer({ patchType: 'JSONPatch' }),
-      message: 'webhook returned response.patchType but not response.patch',
-    },
-    {
-      name: 'a type with an empty patch',
-      review: answer({ patch: '', patchType: 'JSONPatch' }),
-      message: 'webhook returned response.patchType but not response.patch',
-    },
-    {
-      name: 'an empty type',
-      review: answer({ patch: 'W10=', patchType: '' }),
-      message: 'webhook returned invalid response.patchType of ""',
-    },
-    {
-      name: 'another type',
-      review: answer({ patch: 'W10=', patchType: 'StrategicMerge' }),
-      message: 'unsupported patch type "StrategicMerge"',
-    },
-    {
-      name: 'a patch that is not base64',
-      review: answer({ patch: '{}', patchType: 'JSONPatch' }),
-      message: 'response.patch is not base64',
-    },
-    {
-      name: 'a patch of a validating webhook',
-      review: answer({ patch: 'W10=', patchType: 'JSONPatch' }),
-      phase: 'validate',
-      message: 'validating webhook may not return response.patch',
-    },
-    {
-      name: 'a type of a validating webhook',
-      review: answer({ patchType: 'JSONPatch' }),
-      phase: 'validate',
-      message: 'validating webhook may not return response.patchType',
-    },
-  ])('refuses $name', ({ review, phase = 'mutate', message }) => {
-    expect(() => verifyResponse(review, UID, phase)).toThrow(
-      expect.objectContaining({ code: 'RESPONSE_INVALID', message }),
-    )
-  })
-
-  test.each([
-    { name: 'cut JSON', patch: '[{' },
-    { name: 'an object', patch: '{}' },
-    { name: 'a list of strings', patch: '["a"]' },
-  ])('a patch that is $name cannot be decoded', ({ patch }) => {
-    const review = answer({ patch: btoa(patch), patchType: 'JSONPatch' })
-    expect(() => verifyResponse(review, UID, 'mutate')).toThrow(
-      expect.objectContaining({ code: 'PATCH_INVALID' }),
-    )
-  })
-
-  test('an empty list is a good patch that changes nothing', () => {
-    const review = answer({ patch: btoa('[]'), patchType: 'JSONPatch' })
-    expect(verifyResponse(review, UID, 'mutate').patch).toEqual([])
-  })
-
-  test('anything but true is not allowed', () => {
-    expect(verifyResponse(answer({ allowed: 'true' }), UID, 'validate').allowed).toBe(false)
   })
 })

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { createApp } from '#functions/door/app.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import { applyPatch, decodePatch } from '#shared/admission/patch.ts'
-import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { applyPatch } from '#shared/admission/patch.ts'
+import type { AdmissionRequest, JsonPatchOperation } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {
@@ -541,3 +541,7 @@ test('one gone image costs no other its digest, and denies', async () => {
     { reason: 'ImageVerificationError', field: `pin[${gone}]`, message },
   ])
 })
+
+function decodePatch(base64: string): JsonPatchOperation[] {
+  return JSON.parse(Buffer.from(base64, 'base64').toString())
+}
