@@ -15,7 +15,13 @@ import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../..
 import type { ExpressionInput } from '../expressions/activation.ts'
 import { objectAt, objectsAt } from '../fields.ts'
 import { internalError } from '../status.ts'
-import { hasNestedObject, strayInObject, strayInValue } from './stray-values.ts'
+import {
+  hasNestedObject,
+  type StrayRules,
+  strayInObject,
+  strayInValue,
+  strayRules,
+} from './stray-values.ts'
 
 /** The release from which a JSONPatch may have `Object` literals in a list or map. */
 const NESTS_OBJECTS_SINCE = 37
@@ -35,9 +41,10 @@ export class UnconvertibleValue extends AdmissionError {
 /** The operations of a `list(JSONPatch)`. Throws `PATCH_INVALID`. */
 export function operationsOf(value: CelValue, input: ExpressionInput, minor: number): JsonObject[] {
   const operations = objectsAt(jsonOf(value))
+  const rules = strayRules(input, 'JSONPatch')
   return (elementsOf(value) ?? [value]).map((item, index) => {
     const operand = checkedOperation(item).fields.get('value') ?? null
-    checkOperand(operand, input, minor)
+    checkOperand(operand, rules, minor)
     const large = operand instanceof Message ? Number : String
     const { from, ...rest } = objectAt(throughProtobuf(operations[index] ?? null, large))
     return { op: '', path: '', ...(from && { from }), ...rest }
@@ -56,9 +63,9 @@ function checkedOperation(item: CelValue): Message {
   return item
 }
 
-function checkOperand(value: CelValue, input: ExpressionInput, minor: number): void {
+function checkOperand(value: CelValue, rules: StrayRules, minor: number): void {
   if (value instanceof Message) checkTypeNames(value)
-  const stray = strayInValue(value, input)
+  const stray = strayInValue(value, rules)
   if (stray) throw new UnconvertibleValue(`${NOT_MARSHALLED}: ${stray.cause}`, stray.advice)
   if (minor >= NESTS_OBJECTS_SINCE || !hasNestedObject(value)) return
   throw internalError(
@@ -75,7 +82,7 @@ export function configurationOf(value: CelValue, input: ExpressionInput): JsonOb
     )
   }
   checkTypeNames(value)
-  const stray = strayInObject(value, { input, patchType: 'ApplyConfiguration' })
+  const stray = strayInObject(value, strayRules(input, 'ApplyConfiguration'))
   if (stray) throw new UnconvertibleValue(`${NOT_TYPED}: ${stray.cause}`, stray.advice)
   return configuration
 }

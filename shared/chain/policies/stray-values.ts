@@ -20,8 +20,8 @@ interface Stray {
   advice: string
 }
 
-interface Rules {
-  input: ExpressionInput
+export interface StrayRules {
+  isFromInput(list: CelValue[]): boolean
   patchType: PolicyMutation['patchType']
 }
 
@@ -33,10 +33,10 @@ const ADVICE = {
 }
 
 /** The first part of a JSONPatch's value that has no JSON form. */
-export function strayInValue(written: CelValue, input: ExpressionInput): Stray | undefined {
+export function strayInValue(written: CelValue, rules: StrayRules): Stray | undefined {
   const value = unwrapped(written)
   if (value === undefined) return { cause: 'optional.none() dereference', advice: ADVICE.absent }
-  if (value instanceof Message) return strayInObject(value, { input, patchType: 'JSONPatch' })
+  if (value instanceof Message) return strayInObject(value, rules)
   if (value instanceof Opaque || isNotFinite(value)) {
     const type = typeName(value).replace(/.*\./, '')
     return {
@@ -44,11 +44,11 @@ export function strayInValue(written: CelValue, input: ExpressionInput): Stray |
       advice: ADVICE.text,
     }
   }
-  return strayKey(value) ?? firstOf(itemsOf(value), (item) => strayInValue(item, input))
+  return strayKey(value) ?? firstOf(itemsOf(value), (item) => strayInValue(item, rules))
 }
 
 /** The same for an `Object` literal, whose lists and maps are converted only one level deep. */
-export function strayInObject({ type, fields }: Message, rules: Rules): Stray | undefined {
+export function strayInObject({ type, fields }: Message, rules: StrayRules): Stray | undefined {
   const path = type.replace(/^Object/, '')
   return firstOf(fields, ([name, field]) => strayInField(field, `${path}.${name}`, rules, false))
 }
@@ -56,7 +56,7 @@ export function strayInObject({ type, fields }: Message, rules: Rules): Stray | 
 function strayInField(
   written: CelValue,
   path: string,
-  rules: Rules,
+  rules: StrayRules,
   isItem: boolean,
 ): Stray | undefined {
   const value = unwrapped(written)
@@ -67,12 +67,12 @@ function strayInField(
   const stray = refused
     ? { cause: `${where}: invalid type: ${refused[0]}`, advice: refused[1] }
     : (strayKey(value) ?? firstOf(itemsOf(value), (item) => strayInField(item, path, rules, true)))
-  return stray && Array.isArray(value) && isFromInput(value, rules.input) ? undefined : stray
+  return stray && Array.isArray(value) && rules.isFromInput(value) ? undefined : stray
 }
 
 function refusedType(
   value: CelValue,
-  { patchType }: Rules,
+  { patchType }: StrayRules,
   isItem: boolean,
 ): [type: string, advice: string] | undefined {
   if (value === null) return ['structpb.NullValue', ADVICE.absent]
@@ -104,14 +104,14 @@ export function hasNestedObject(value: CelValue): boolean {
   )
 }
 
-/** The lists of each input, found when they are first asked for. */
-const inputLists = new WeakMap<ExpressionInput, ReadonlySet<unknown>>()
-
 /** A list that an expression only reads is JSON already, but looks like one that it made. */
-function isFromInput(list: CelValue[], input: ExpressionInput): boolean {
-  const parts = inputLists.get(input) ?? partsOf(input)
-  inputLists.set(input, parts)
-  return parts.has(list)
+export function strayRules(input: ExpressionInput, patchType: StrayRules['patchType']): StrayRules {
+  let parts: ReadonlySet<unknown> | undefined
+  const isFromInput = (list: CelValue[]) => {
+    parts ??= partsOf(input)
+    return parts.has(list)
+  }
+  return { patchType, isFromInput }
 }
 
 function partsOf({ request, params }: ExpressionInput): ReadonlySet<unknown> {
