@@ -88,7 +88,11 @@ class MutatingPass {
     const report = (ending: Ending) =>
       this.#context.report({ stage, expressions: evaluator.traces, ...label, ...ending })
     try {
-      report(this.#invoke(invocation, evaluator))
+      const ending = this.#invoke(invocation, evaluator)
+      // Whatever was evaluated saw the earlier change, and might have come out differently without.
+      const order = evaluator.traces.length > 0 ? orderText(this.#lastMutator) : ''
+      report({ ...ending, reason: ending.reason + order })
+      if (ending.changes?.length) this.#lastMutator = label
     } catch (thrown) {
       if (thrown instanceof StatusError) {
         report({ outcome: 'failed', reason: `${thrown.message} (whatever the failurePolicy)` })
@@ -155,8 +159,6 @@ class MutatingPass {
     if ([...this.#copies.keys()].some((kind) => kind !== matched.kind)) notes.push(OTHER_VERSION)
     this.#lastKind = matched.kind
     if (ending.changes?.length) {
-      notes.push(orderText(this.#lastMutator))
-      this.#lastMutator = label
       this.#reinvocation.changed(`policy ${policy.name}`)
     }
     this.#reinvocation.ran(id, policy.reinvocationPolicy)
@@ -204,5 +206,5 @@ function againText(dueTo: string | undefined): string {
 function orderText(earlier: StepLabel | undefined): string {
   if (earlier === undefined) return ''
   const which = [earlier.parent, earlier.param].filter(Boolean).join(', ')
-  return `the API server's order is random, so it may run before ${earlier.name} (${which})`
+  return `; the API server's order is random, so it may run before ${earlier.name} (${which})`
 }
