@@ -50,6 +50,8 @@ export interface ChainContext {
   annotate(key: string, value: string): void
   /** Records a guess that the verdict rests on, and what input would replace it. */
   assume(text: string): void
+  /** Counts the cost of an expression. Throws 504 once no API server would have had the time. */
+  charge?(cost: number): void
 }
 
 /** An in-tree admission plugin. Its methods refuse by throwing `StatusError`; the chain traces them. */

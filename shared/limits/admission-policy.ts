@@ -17,3 +17,9 @@ export const MAX_AUDITED_FAILURES = 50
 
 /** An expression's value in the trace, characters: two lines of a terminal. */
 export const MAX_TRACED_VALUE_CHARS = 200
+
+/**
+ * Cost of all expressions of one request. Budgets are per binding and parameter object, so only the
+ * 34 seconds of a write bound their sum, and Kubernetes reckons ten million to the second.
+ */
+export const MAX_REQUEST_CEL_COST = 340_000_000

@@ -2,7 +2,7 @@ import { serverWording, withOperandTypes } from '../../cel/release/wording.ts'
 import { type Activation, BUDGET_MESSAGE } from '../../cel/run/frame.ts'
 import type { RunResult } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
-import type { Budget, Host } from '../../cel/types.ts'
+import type { Budget } from '../../cel/types.ts'
 import { CelError, type CelResult } from '../../cel/values.ts'
 import type { ChainContext } from '../context.ts'
 import type { InputObject, InputPlace } from '../source.ts'
@@ -38,12 +38,12 @@ const CYCLE = {
 /** Evaluates the expressions of one step of the trace, and keeps their values and costs. */
 export class Evaluator {
   readonly traces: ExpressionTrace[] = []
-  readonly #host: Host
+  readonly #context: ChainContext
   readonly #places: FieldPlaces
   readonly #variables: PolicyVariables
 
   constructor(context: ChainContext, places: FieldPlaces, variables = NO_VARIABLES) {
-    this.#host = authorizerHost(context)
+    this.#context = context
     this.#places = places
     this.#variables = variables
   }
@@ -59,12 +59,14 @@ export class Evaluator {
   ): CelResult[] | CelError {
     if (expressions.length === 0) return []
     const activation = this.#withVariables(inputs)
-    const options = { host: this.#host, budget }
+    const options = { host: authorizerHost(this.#context), budget }
     const results: CelResult[] = []
     for (const expression of expressions) {
       const { program } = expression
       if ('fault' in program) return new CelError(`compilation error: ${program.fault}`)
+      const { spent } = budget
       const result = program.evaluate(activation, options)
+      this.#context.charge?.(budget.spent - spent)
       this.#trace(expression, result)
       if (isOutOfBudget(result, budget)) return new CelError(BUDGET_MESSAGE)
       results.push(resultOf(expression, result))

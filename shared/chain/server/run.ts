@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../json.ts'
+import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '../../limits/api-server.ts'
 import type { Answerer } from '../answerer.ts'
 import type { ClusterState } from '../context.ts'
@@ -28,6 +29,7 @@ export class RequestRun implements HookContext {
   readonly #assumptions = new Set<string>()
   #current: Pick<TraceStep, 'stage' | 'name'> = { stage: 'request', name: 'request' }
   #elapsedMs = 0
+  #cost = 0
   #limitMs: number
   #limitName = 'the allotted timeout'
 
@@ -60,6 +62,13 @@ export class RequestRun implements HookContext {
     if (!isUp) return
     const message = `Timeout: request did not complete within ${this.#limitName}`
     throw new StatusError({ code: 504, reason: 'Timeout', message })
+  }
+
+  charge(cost: number): void {
+    this.#cost += cost
+    if (this.#cost <= MAX_REQUEST_CEL_COST) return
+    this.assume(`expressions that cost over ${MAX_REQUEST_CEL_COST} in all outlast the request`)
+    this.spend(this.remainingMs())
   }
 
   now(): number {
