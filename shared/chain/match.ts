@@ -89,7 +89,15 @@ function mismatchOf(
   { gvr, subresource, isNamespaced }: ServedResource,
 ): keyof NamedRule | undefined {
   const isNamed = rule.resourceNames.length === 0 || rule.resourceNames.includes(name)
-  const field = ruleMismatch(rule, { ...gvr, subresource, isNamespaced, operation })
+  const { group, version, resource } = gvr
+  const field = ruleMismatch(rule, {
+    group,
+    version,
+    resource,
+    subresource,
+    isNamespaced,
+    operation,
+  })
   return field ?? (isNamed ? undefined : 'resourceNames')
 }
 

@@ -22,6 +22,8 @@ export function activationOf(input: ExpressionInput, hasAuthorizer: boolean): Ac
     object: request.object,
     oldObject: request.oldObject,
     params,
+    // A copy that only replaces a member is several times faster than one that adds it.
+    variables: undefined,
     namespaceObject: namespace,
     request: () => ({ uid: '', ...reviewRequest(matched, request), object: null, oldObject: null }),
     authorizer: hasAuthorizer ? () => authorizerOf(request) : undefined,

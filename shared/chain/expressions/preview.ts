@@ -12,7 +12,10 @@ export function previewOf(value: CelValue): string {
 
 function appended(text: string, value: CelValue): string {
   if (text.length > MAX_TRACED_VALUE_CHARS) return text
-  if (typeof value === 'string' || value instanceof Uint8Array) {
+  if (typeof value === 'boolean') return text + value
+  if (typeof value === 'string')
+    return text + JSON.stringify(value.slice(0, MAX_TRACED_VALUE_CHARS))
+  if (value instanceof Uint8Array) {
     return text + valueText(toTagged(value.slice(0, MAX_TRACED_VALUE_CHARS)))
   }
   if (isList(value)) return `${joined(`${text}[`, value, appended)}]`

@@ -100,7 +100,7 @@ export class RequestRun implements HookContext {
 
   report(step: StepReport): void {
     const { attempt, round } = this
-    this.#steps.push({ ...step, attempt, round, startMs: this.#elapsedMs, ms: step.ms ?? 0 })
+    this.#steps.push({ attempt, round, startMs: this.#elapsedMs, ms: 0, ...step })
   }
 
   warn(text: string): void {
