@@ -9,7 +9,11 @@ const DEFAULT_PARAMS = 'default-control-configuration'
 
 /** What the recording cluster held besides policies, bindings and params. */
 const CLUSTER = [
-  { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default' } },
+  {
+    apiVersion: 'v1',
+    kind: 'ServiceAccount',
+    metadata: { name: 'default', namespace: 'test-namespace' },
+  },
   { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'test-namespace' } },
   {
     apiVersion: 'apiextensions.k8s.io/v1',
