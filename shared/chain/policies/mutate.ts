@@ -47,6 +47,8 @@ export function mutate(
           object: input.matched.kind.withDefaults(patched.object, { staysVersioned: true }),
         }
   } catch (thrown) {
+    // Variables can nest a value more deeply than any one expression.
+    if (thrown instanceof RangeError) throw internalError('exceeded max depth')
     if (!(thrown instanceof AdmissionError)) throw thrown
     return {
       error: thrown.message,
@@ -89,6 +91,8 @@ function withJsonPatch(
     if (/^testing value .*: test failed$/s.test(message)) {
       return { object: live, note: `the patch was dropped, because ${message}` }
     }
+    // The API server notices this only when it decodes the result.
+    if (message === 'the patched document is not an object') throw internalError(message)
     throw patchInvalid(`JSON Patch: ${message}`, thrown)
   }
 }

@@ -124,6 +124,7 @@ describe('mutations', () => {
   test.each([
     ['an unknown field', add('/spek', '1'), 'strict decoding error: unknown field "spek"'],
     ['a value of the wrong type', add('/spec/hostname', '1'), 'cannot unmarshal number'],
+    ['a list in place of the object', "[JSONPatch{op: 'replace', value: [1]}]", 'not an object'],
     ['a list of Object literals', SIDECARS, 'before 1.37 the API server panics'],
   ])('Ignore does not forgive a JSON patch with %s', async (_, expression, text) => {
     const { status } = await play(mutating({ ...mutations(expression), ...IGNORE }), POD)
