@@ -135,6 +135,43 @@ describe('mutations', () => {
     expect(causeOf(await play(mutating(mutations(SIDECARS)), POD, { minor: 37 }))).toBe('admitted')
   })
 
+  test('of two versions of a custom resource, only the last keeps its patch', async () => {
+    const schema = {
+      openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+    }
+    const versions = ['v1', 'v2'].map((name) => ({
+      name,
+      served: true,
+      storage: name === 'v1',
+      schema,
+    }))
+    const definition = {
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
+      metadata: { name: 'dials.example.com' },
+      spec: {
+        group: 'example.com',
+        scope: 'Cluster',
+        names: { plural: 'dials', kind: 'Dial' },
+        versions,
+      },
+    }
+    const policies = versions.flatMap(({ name }) =>
+      mutating(
+        {
+          ...mutations(add(`/spec/${name}`, 'true')),
+          matchConstraints: matching({ apiVersions: [name] }),
+        },
+        {},
+        name,
+      ),
+    )
+    const object = { apiVersion: 'example.com/v1', kind: 'Dial', metadata: { name: 'a' }, spec: {} }
+    const result = await play([definition, ...policies], { object })
+    expect(result.object?.spec).toEqual({ v2: true })
+    expect(reasonsOf(result)[1]).toContain('only the version that runs last keeps its changes')
+  })
+
   test('a built-in object cannot be patched through another version', async () => {
     const spec = {
       maxReplicas: 2,
