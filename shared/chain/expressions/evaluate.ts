@@ -98,6 +98,11 @@ export class Evaluator {
   }
 
   #trace({ name, path, source: expression }: AdmissionExpression, result: RunResult): void {
+    if (expression.includes('managedFields')) {
+      this.#context.assume(
+        'no result depends on metadata.managedFields, which an expression reads but which are not simulated',
+      )
+    }
     const { cost } = result
     const place = this.#places(path)
     this.traces.push(

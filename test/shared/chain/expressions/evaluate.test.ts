@@ -89,3 +89,10 @@ test.each([
     expect([cause.split('fails to evaluate: ')[1], traces[0]?.error]).toEqual([told, traced])
   },
 )
+
+test('reading managedFields makes the verdict a guess', async () => {
+  const objects = validating(validations('!has(object.metadata.managedFields)'))
+  expect((await play(objects, CREATE)).assumptions).toEqual([
+    expect.stringContaining('not simulated'),
+  ])
+})
