@@ -1,0 +1,99 @@
+import { chainOf } from '#functions/local/apiserver/server.ts'
+import { type Submission, toChainRequest } from '#functions/local/apiserver/submission.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import type { Answerer } from '#shared/chain/answerer.ts'
+import { scriptedReply } from '#shared/chain/answers/scripted.ts'
+import { objectAt, objectsAt } from '#shared/chain/fields.ts'
+import type { ChainResult } from '#shared/chain/types.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { Random } from '#test/generator/random.ts'
+import type { Supply } from './installation.ts'
+import { FAILURES, type Neighbour, otherPolicy, otherWebhook } from './neighbours.ts'
+import { KINDS } from './objects.ts'
+
+/** Countersign among other webhooks and policies. */
+export interface GeneratedCluster {
+  description: string
+  /** The kind of the objects that live in it. */
+  kind: string
+  /** Nothing in it gives a reason to refuse signed images. */
+  isCalm: boolean
+  /** Neighbours before and after Countersign insist on different images for one container. */
+  isContested: boolean
+  /** Of Countersign's webhooks, those of the phase `down` fail. */
+  submit(submission: Submission, down?: Phase): Promise<ChainResult>
+}
+
+/** A reference by tag or with its digest, mostly of a signed image. */
+export function drawImage(random: Random, { signed, unsigned }: Supply): string {
+  const { tagged, pinned } = random.pick(random.chance(0.7) ? signed : unsigned)
+  return random.pick([tagged, pinned])
+}
+
+export function isSigned(image: string, { signed }: Supply): boolean {
+  return signed.some(({ tagged, pinned }) => image === tagged || image === pinned)
+}
+
+export async function drawCluster(
+  random: Random,
+  supply: Supply,
+  isValidated: boolean,
+): Promise<GeneratedCluster> {
+  const ours = random.pick(supply.installations)
+  const { onMissing, isSplit } = ours
+  const kind = random.chance(0.5) ? 'Pod' : random.pick(Object.keys(KINDS))
+  let stolen: JsonObject = {}
+  const means = () => ({ image: drawImage(random, supply), stolen: () => stolen })
+  const neighbours = [
+    ...random.several(1, () => otherPolicy(random, kind, means())),
+    ...['a0', 'a1', 'z0', 'z1']
+      .filter(() => random.chance(0.4))
+      .map((place) => otherWebhook(random, place, means())),
+  ]
+  // What an operator may have done to the generated mutating webhooks.
+  const edits = {
+    ...(random.chance(0.25) && { reinvocationPolicy: 'Never' }),
+    ...(random.chance(0.25) && { failurePolicy: 'Ignore' }),
+  }
+  const webhooks = objectsAt(ours.mutating, 'webhooks').map((each) => ({ ...each, ...edits }))
+  const chain = await chainOf([
+    { ...ours.mutating, webhooks },
+    ...(isValidated ? [ours.validating] : []),
+    ...neighbours.flatMap(({ objects }) => objects),
+  ])
+  const isHarmless = ({ name, effect, image }: Neighbour) => {
+    if (effect !== 'image')
+      return effect === 'none' || (effect === 'seal' && onMissing === 'verify')
+    // A later webhook that insists on its image has the last word, and mutate never sees that.
+    return isSigned(image, supply) && !edits.reinvocationPolicy && !/^z\d\.swap/.test(name)
+  }
+  return {
+    description: JSON.stringify({
+      onMissing,
+      isSplit,
+      ...edits,
+      neighbours: neighbours.map(({ name }) => name),
+    }),
+    kind,
+    isContested: isContested(neighbours),
+    isCalm: neighbours.every(isHarmless),
+    async submit(submission, down) {
+      const answer: Answerer = async (call) => {
+        const other = neighbours.find(({ name }) => name === call.webhook)
+        if (other?.reply) return other.reply(call)
+        if (call.phase !== down) return ours.answer(call)
+        return scriptedReply(random.pick(Object.values(FAILURES)), call)
+      }
+      const ports = { answer, startedAt: supply.world.clock.now, random: () => random.next() }
+      const result = await chain.admit(toChainRequest(submission, chain.cluster.catalog), ports)
+      if (result.verdict === 'admitted') stolen = objectAt(result.object, 'metadata', 'annotations')
+      return result
+    },
+  }
+}
+
+function isContested(neighbours: readonly Neighbour[]): boolean {
+  const earlier = neighbours.findLast(({ name }) => /^(policy|a\d)\.swap(\.|$)/.test(name))
+  const later = neighbours.findLast(({ name }) => /^z\d\.swap\./.test(name))
+  return earlier !== undefined && later !== undefined && earlier.image !== later.image
+}
