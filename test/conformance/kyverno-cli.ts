@@ -101,7 +101,9 @@ function deployment(name: string): string {
 kind: Deployment
 metadata: { name: ${name}-deployment, namespace: default, labels: { env: ${env} } }
 spec:
+  selector: { matchLabels: { app: web } }
   template:
+    metadata: { labels: { app: web } }
     spec:
       containers: [{ name: nginx, image: "ghcr.io/kyverno/test-verify-image:signed@${SIGNED_DIGEST}" }]
 `
