@@ -1,4 +1,3 @@
-import type { GroupVersionKind } from '../admission/types.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 
 // Readers for objects of any kind. As in Go, a missing field reads as its type's zero value.
@@ -36,11 +35,6 @@ export function stringsAt(holder: Holder, ...path: string[]): string[] {
 
 export function nameOf(object: Holder): string {
   return stringAt(object, 'metadata', 'name')
-}
-
-/** `kind` and `apiVersion` as an object has them. */
-export function typeMetaOf({ group, version, kind }: GroupVersionKind) {
-  return { kind, apiVersion: group === '' ? version : `${group}/${version}` }
 }
 
 type Fields = Readonly<Record<string, JsonValue | undefined>>

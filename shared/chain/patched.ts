@@ -1,10 +1,11 @@
 import { applyPatch } from '../admission/patch.ts'
 import { type JsonObject, parseJson, stringifyJson } from '../json.ts'
 import { MAX_PATCHED_CHARS } from '../limits/api-server.ts'
+import { typeMetaOf } from './api-version.ts'
 import { type Catalog, DecodeError, type ServedKind } from './catalog.ts'
 import { asEncoded } from './encode.ts'
-import { stringAt, typeMetaOf } from './fields.ts'
-import { internalError, StatusError, tooLargeToStore } from './status.ts'
+import { stringAt } from './fields.ts'
+import { internalError, plainError, tooLargeToStore } from './status.ts'
 
 const MANAGED_FIELDS = /^\/metadata\/managedFields(\/|$)/
 
@@ -75,5 +76,5 @@ export function convertedBack(
   }
   const internal = `${requested.gvk.group.split('.')[0] || 'core'}.${requested.gvk.kind}`
   const message = `converting (${kind.gvk.version}.${kind.gvk.kind}) to (${internal}): unknown conversion`
-  throw new StatusError({ code: 500, reason: '', message })
+  throw plainError(message)
 }

@@ -41,7 +41,7 @@ export function internalError(cause: string): StatusError {
 }
 
 export function tooLargeToStore(): StatusError {
-  return new StatusError({ code: 500, reason: '', message: 'etcdserver: request is too large' })
+  return plainError('etcdserver: request is too large')
 }
 
 export function forbidden(resource: GroupResource, name: string, cause: string): StatusError {
@@ -132,4 +132,9 @@ export function invalid(
 export function aggregate(messages: readonly string[]): string {
   const distinct = [...new Set(messages)]
   return distinct.length > 1 ? `[${distinct.join(', ')}]` : (distinct[0] ?? '')
+}
+
+/** An error that the API server passes on as it is, which makes it a 500 without a reason. */
+export function plainError(message: string): StatusError {
+  return new StatusError({ code: 500, reason: '', message })
 }

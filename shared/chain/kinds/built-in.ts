@@ -1,5 +1,5 @@
+import { groupVersionOf } from '../api-version.ts'
 import type { ServedKind, ServedResource } from '../catalog.ts'
-import { groupVersionOf } from './api-version.ts'
 import { roundTrips } from './convert/internal.ts'
 import { defaulter } from './defaults/apply.ts'
 import { decodeStruct } from './go/decode.ts'

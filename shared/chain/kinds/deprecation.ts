@@ -1,6 +1,6 @@
+import { apiVersionOf } from '../api-version.ts'
 import type { ServedKind } from '../catalog.ts'
 import { objectsAt, stringAt } from '../fields.ts'
-import { apiVersionOf } from './api-version.ts'
 
 const BUILT_IN: Readonly<Record<string, { since: number; successor?: string }>> = {
   'v1 ComponentStatus': { since: 19 },

@@ -1,7 +1,7 @@
 import type { GroupVersionResource } from '../../admission/types.ts'
 import type { JsonObject } from '../../json.ts'
+import { apiVersionOf } from '../api-version.ts'
 import type { Catalog, ServedResource } from '../catalog.ts'
-import { apiVersionOf } from './api-version.ts'
 import { toVersion } from './convert/versions.ts'
 import { customResources } from './custom/definition.ts'
 

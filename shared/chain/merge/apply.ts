@@ -2,8 +2,7 @@ import type { JsonObject } from '../../json.ts'
 import { compareTexts } from '../../policy/types.ts'
 import type { ServedKind, TypeSchema } from '../catalog.ts'
 import { fieldAt, nameOf, objectAt, objectsAt, stringAt } from '../fields.ts'
-import { badRequest, StatusError } from '../status.ts'
-import { mergeError } from './errors.ts'
+import { badRequest, plainError, StatusError } from '../status.ts'
 import { hasLastApplied, lastApplied, withLastApplied } from './last-applied.ts'
 import { appliedFields, ownedFields, withoutAbandoned } from './ownership.ts'
 import { mergeMembers } from './structured.ts'
@@ -71,7 +70,7 @@ function checkConfiguration(applied: JsonObject, { gvk, schema }: ServedKind): v
   const mismatch = schemaMismatch(applied, schema)
   const name = `${stringAt(applied, 'metadata', 'namespace')}/${nameOf(applied)}`
   if (mismatch)
-    throw mergeError(`failed to create typed patch object (${name}; ${type}): ${mismatch}`)
+    throw plainError(`failed to create typed patch object (${name}; ${type}): ${mismatch}`)
 }
 
 /** What a manager wrote by other verbs, or through another subresource, counts as someone else's. */

@@ -1,7 +1,8 @@
 import { canonicalJson, type JsonValue } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { fieldAt } from '../fields.ts'
-import { mergeError, printed } from './errors.ts'
+import { plainError } from '../status.ts'
+import { printed } from './errors.ts'
 
 // The vocabulary of strategic merge patches, for those who write them and those who apply them.
 
@@ -19,5 +20,5 @@ export function hasStrategy(schema: TypeSchema, name: 'merge' | 'replace' | 'ret
 export function itemId(item: JsonValue, { patchMergeKey: key }: TypeSchema): string {
   const id = key === undefined ? item : fieldAt(item, key)
   if (id !== undefined) return canonicalJson(id)
-  throw mergeError(`map: ${printed(item)} does not contain declared merge key: ${key}`)
+  throw plainError(`map: ${printed(item)} does not contain declared merge key: ${key}`)
 }

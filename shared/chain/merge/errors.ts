@@ -1,10 +1,4 @@
 import { isJsonObject, type JsonValue, stringifyJson } from '../../json.ts'
-import { StatusError } from '../status.ts'
-
-/** The API server passes on most errors of its merge libraries as a 500 without a reason. */
-export function mergeError(message: string): StatusError {
-  return new StatusError({ code: 500, reason: '', message })
-}
 
 /** A value as Go's `%v` prints it. */
 export function printed(value: JsonValue | undefined): string {

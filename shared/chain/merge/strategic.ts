@@ -1,9 +1,9 @@
 import { canonicalJson, getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { fieldAt, listAt, withFields } from '../fields.ts'
-import { badRequest, type StatusError } from '../status.ts'
+import { badRequest, plainError, type StatusError } from '../status.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
-import { goTypeOf, mergeError, printed } from './errors.ts'
+import { goTypeOf, printed } from './errors.ts'
 import { itemSchema, memberSchema } from './schema.ts'
 import { followsOrder, inPatchOrder, positionsIn } from './strategic-order.ts'
 
@@ -81,11 +81,11 @@ function mergeOrdered(
     (side) => side !== undefined && !Array.isArray(side),
   )
   if (misfit !== undefined)
-    throw mergeError(`expected a []interface {}, but received a ${goTypeOf(misfit)}`)
+    throw plainError(`expected a []interface {}, but received a ${goTypeOf(misfit)}`)
   const order = listAt(directive)
   const written = listAt(change).filter((item) => !hasDirective(item))
   if (order.length > 0 && !followsOrder(written, order, list)) {
-    throw mergeError(
+    throw plainError(
       `The order in patch list:\n${printed(change)}\n doesn't match $setElementOrder list:\n${printed(order)}\n`,
     )
   }
@@ -100,7 +100,7 @@ function mergeOrdered(
 
 function mergeList(stored: JsonValue[], changes: JsonValue[], list: TypeSchema): JsonValue[] {
   if (changes.some((item) => isJsonObject(item) !== (list.patchMergeKey !== undefined))) {
-    throw mergeError(`list element types are not identical: ${printed([stored, changes])}`)
+    throw plainError(`list element types are not identical: ${printed([stored, changes])}`)
   }
   const kept = undeleted(stored, changes, list)
   const written = changes.filter((item) => !hasDirective(item))
@@ -125,7 +125,7 @@ function undeleted(stored: JsonValue[], changes: JsonValue[], list: TypeSchema):
   for (const change of changes.filter(hasDirective)) {
     const directive = fieldAt(change, PATCH)
     if (directive === 'merge')
-      throw mergeError('merging lists cannot yet be specified in the patch')
+      throw plainError('merging lists cannot yet be specified in the patch')
     if (directive === 'delete') deleted.add(itemId(change, list))
     else if (directive !== 'replace') throw unknownDirective(change)
   }
@@ -143,7 +143,7 @@ function hasDirective(value: JsonValue): boolean {
 }
 
 function unknownDirective(holder: JsonValue): StatusError {
-  return mergeError(
+  return plainError(
     `unknown patch type: ${printed(fieldAt(holder, PATCH))} in map: ${printed(holder)}`,
   )
 }

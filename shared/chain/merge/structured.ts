@@ -1,8 +1,8 @@
 import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { objectAt } from '../fields.ts'
+import { plainError } from '../status.ts'
 import { elementsOf, isGranularList, isGranularObject, type MergeElement } from './elements.ts'
-import { mergeError } from './errors.ts'
 import { itemSchema, memberSchema } from './schema.ts'
 import { schemaMismatch } from './typed.ts'
 
@@ -16,7 +16,7 @@ export function structuredMerge(
   schema: TypeSchema,
 ): JsonObject {
   const mismatch = schemaMismatch(applied, schema)
-  if (mismatch) throw mergeError(`failed to convert patch object to typed object: ${mismatch}`)
+  if (mismatch) throw plainError(`failed to convert patch object to typed object: ${mismatch}`)
   return mergeMembers(live, applied, schema)
 }
 

@@ -1,9 +1,10 @@
 import { utf8 } from '../../bytes.ts'
 import { type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 import { MAX_SERVER_BODY_BYTES } from '../../limits/api-server.ts'
+import { typeMetaOf } from '../api-version.ts'
 import { DecodeError } from '../catalog.ts'
 import { changesBetween } from '../changes.ts'
-import { stringAt, typeMetaOf, withMetadata } from '../fields.ts'
+import { stringAt, withMetadata } from '../fields.ts'
 import { badRequest, StatusError } from '../status.ts'
 import type { RoutedRequest } from './route.ts'
 

@@ -2,7 +2,7 @@ import type { JsonObject } from '../../json.ts'
 import { nameOf, stringAt, withMetadata } from '../fields.ts'
 import { generatedName, generatedUid, timestampOf } from '../generated.ts'
 import { withDistinctOwners } from '../kinds/strategy/owners.ts'
-import { alreadyExists, badRequest, notFound, resourceText, StatusError } from '../status.ts'
+import { alreadyExists, badRequest, notFound, plainError, resourceText } from '../status.ts'
 import { inNamespace } from './body.ts'
 import { attributesOf, type RoutedRequest } from './route.ts'
 import { runMutation, runValidation } from './stages.ts'
@@ -51,7 +51,7 @@ async function validateNew(mutated: JsonObject, routed: RoutedRequest): Promise<
   run.begin('storage', 'storage')
   if (!request.dryRun && Number(stringAt(object, 'metadata', 'resourceVersion')) > 0) {
     const message = 'resourceVersion should not be set on objects to be created'
-    throw new StatusError({ code: 500, reason: '', message })
+    throw plainError(message)
   }
   if (nameOf(request.stored) === name || run.cluster.get(resource.gvr, namespace, name)) {
     throw alreadyExists(resource.gvr, name)

@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../../json.ts'
+import { apiVersionOf } from '../../api-version.ts'
 import type { ServedKind } from '../../catalog.ts'
-import { apiVersionOf } from '../api-version.ts'
 import type { TypeLookup } from '../go/types.ts'
 import { autoscalerToV1, autoscalerToV2 } from './autoscaler.ts'
 

@@ -1,7 +1,6 @@
 import type { JsonObject } from '../../../json.ts'
-import { fieldAt, listAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
-import { amountsAt, isPositive } from './amounts.ts'
-import { containersOf } from './requests.ts'
+import { fieldAt, listAt, objectAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
+import { qosClassOf } from '../strategy/pod-spec.ts'
 
 type Scope = (object: JsonObject, term: JsonObject) => boolean
 
@@ -36,9 +35,7 @@ export function hasDeadline(pod: JsonObject | null): boolean {
 }
 
 function isBestEffort(pod: JsonObject): boolean {
-  return ![pod.spec, ...containersOf(pod)]
-    .flatMap((holder) => ['requests', 'limits'].map((side) => amountsAt(holder, 'resources', side)))
-    .some((amounts) => ['cpu', 'memory'].some((name) => isPositive(amounts.get(name) ?? '0')))
+  return qosClassOf(objectAt(pod, 'spec')) === 'BestEffort'
 }
 
 function selects(term: JsonObject, classes: string[]): boolean {

@@ -7,7 +7,7 @@ import {
 } from '../../context.ts'
 import { fieldAt, listAt, nameOf, objectsAt, stringAt } from '../../fields.ts'
 import { generatedName } from '../../generated.ts'
-import { StatusError } from '../../status.ts'
+import { plainError } from '../../status.ts'
 import { annotationOf, containersOf, withSpec, written } from './requests.ts'
 import { mirrorPodFault, unlistedSecret } from './secret-references.ts'
 
@@ -64,7 +64,7 @@ function checkDebuggers(pod: JsonObject, request: RequestAttributes, context: Ch
   const spec = { ephemeralContainers: listAt(pod, 'spec', 'ephemeralContainers') }
   const message = unlistedSecret({ spec }, account)
   // The API server does not turn this one into a 403.
-  if (message) throw new StatusError({ code: 500, reason: '', message })
+  if (message) throw plainError(message)
 }
 
 function accountNamed(name: string, request: RequestAttributes, context: ChainContext): JsonObject {

@@ -1,4 +1,4 @@
-import type { GroupVersionKind } from '../../admission/types.ts'
+import type { GroupVersionKind } from '../admission/types.ts'
 
 type GroupVersion = Pick<GroupVersionKind, 'group' | 'version'>
 
@@ -10,4 +10,9 @@ export function apiVersionOf({ group, version }: GroupVersion): string {
 export function groupVersionOf(apiVersion: string): GroupVersion {
   const slash = apiVersion.indexOf('/')
   return { group: apiVersion.slice(0, Math.max(slash, 0)), version: apiVersion.slice(slash + 1) }
+}
+
+/** `kind` and `apiVersion` as an object has them. */
+export function typeMetaOf(gvk: GroupVersionKind) {
+  return { kind: gvk.kind, apiVersion: apiVersionOf(gvk) }
 }
