@@ -49,7 +49,8 @@ export async function startFunctions(
     ? composed(deployment, project, ports, session)
     : startBundles(bundles, deployment, ports))
   const by = bundles === undefined ? 'in process' : 'bundle'
-  return { answer: answererOf(apps, project.cluster.name, by), lookups, close: apps.close }
+  const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
+  return { answer: answererOf(apps, base, by), lookups, close: apps.close }
 }
 
 /** Among them is every kind that a policy names. */
@@ -104,10 +105,10 @@ async function composed(
   return { mutate: app, validate: app, close: () => undefined }
 }
 
-function answererOf(apps: PhaseApps, cluster: string, by: string): Answerer {
+function answererOf(apps: PhaseApps, base: string, by: string): Answerer {
   return async ({ url, phase, review = {} }) => {
     const started = performance.now()
-    const path = `/v1/${cluster}/${LOCAL_TOKEN}${ownRoute(url)?.rest}`
+    const path = `${base}${ownRoute(url)?.rest}`
     const init = {
       method: 'POST',
       headers: { 'content-type': 'application/json' },

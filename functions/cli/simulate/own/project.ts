@@ -8,6 +8,7 @@ import { hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
 import { nameOf, objectAt, stringAt } from '#shared/chain/fields.ts'
+import { isImagePolicy } from '#shared/chain/input/objects.ts'
 import type { InputObject } from '#shared/chain/source.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
@@ -22,7 +23,7 @@ import { hooksAmong } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { builtDeployment } from './bundles.ts'
 import { LOCAL_TOKEN } from './local.ts'
-import { compileTogether, isImagePolicy } from './policies.ts'
+import { compileTogether } from './policies.ts'
 
 /** Countersign's part in a simulation. */
 export interface SimulatedProject {
@@ -30,6 +31,8 @@ export interface SimulatedProject {
   cluster: ClusterConfig
   /** False if there is no config, only image policies among the inputs. */
   isConfigured: boolean
+  /** True if the given webhooks carry a token that the config does not know. */
+  hasForeignToken: boolean
   /** Empty if the inputs have our webhooks already. */
   configurations: InputObject[]
 }
@@ -65,13 +68,22 @@ export async function readProject(
   notes.add(
     `Countersign's webhooks are ${applied ? 'as given, and' : 'generated and'} answered here for ${origin}`,
   )
-  if (source && applied && (await isForeignToken(applied.token, cluster))) {
+  const hasForeignToken = Boolean(
+    source && applied && (await isForeignToken(applied.token, cluster)),
+  )
+  if (hasForeignToken) {
     notes.add(
-      `the token in the given webhooks is not one of ${origin}: deployed functions would answer 404`,
+      `the token in the given webhooks is not one of ${origin}, so the functions answer 404`,
     )
   }
   const configurations = applied ? [] : await generated(deployment, cluster, session)
-  return { deployment, cluster, isConfigured: source !== undefined, configurations }
+  return {
+    deployment,
+    cluster,
+    isConfigured: source !== undefined,
+    hasForeignToken,
+    configurations,
+  }
 }
 
 async function deploymentAt(

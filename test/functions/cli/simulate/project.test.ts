@@ -48,7 +48,13 @@ describe("a project's functions", () => {
       /Cause .*renamed.dev \(dump:\d+\)/,
     ],
     ['count as they are', /\bCREATE/g, 'DELETE', 0, /no rule covers CREATE pods/],
-    ['have their token checked', TOKEN, 'z'.repeat(32), 1, /would answer 404/],
+    [
+      'have their token checked',
+      TOKEN,
+      'z'.repeat(32),
+      1,
+      /could not find the requested resource.*functions answer 404/,
+    ],
     ['must be of a known cluster', '/prod/', '/lab/', 2, /those of cluster lab/],
   ])('in a dump, their webhooks %s', async (_, from, to, code, text) => {
     const { run, simulate, write } = await signedProject()
