@@ -38,6 +38,9 @@ const DRIVERS = new Map([
 export function* podWarnings(pod: ObjectField): Iterable<string> {
   const spec = pod.at('spec')
   const annotations = pod.at('metadata').at('annotations')
+  // A Pod gets these earlier than a template: while its annotations are copied into fields.
+  const isPod = pod.has('kind')
+  if (isPod) for (const container of containersOf(spec)) yield* appArmorWarnings(container, pod)
   for (const [key, { path }] of spec.at('nodeSelector').entries) {
     if (NODE_LABELS.has(key)) yield `${path}: ${NODE_LABELS.get(key)}`
   }
@@ -58,7 +61,9 @@ export function* podWarnings(pod: ObjectField): Iterable<string> {
     if (!secret.has('name')) yield `${secret.path}.name: invalid empty name ""`
   yield* seccompWarnings(annotations.key('seccomp.security.alpha.kubernetes.io/pod'), spec)
   for (const container of containersOf(spec)) {
-    if (annotations.isSet) yield* profileWarnings(container, pod)
+    const seccomp = `container.seccomp.security.alpha.kubernetes.io/${container.at('name').text}`
+    yield* seccompWarnings(annotations.key(seccomp), container)
+    if (!isPod) yield* appArmorWarnings(container, pod)
     yield* containerWarnings(container)
   }
   yield* portWarnings(containersOf(spec).flatMap((container) => container.at('ports').items))
@@ -100,13 +105,9 @@ function* seccompWarnings(annotation: ObjectField, holder: ObjectField): Iterabl
   yield `${annotation.path}: non-functional in v1.27+; use the "seccompProfile" field instead`
 }
 
-function* profileWarnings(container: ObjectField, pod: ObjectField): Iterable<string> {
+function* appArmorWarnings(container: ObjectField, pod: ObjectField): Iterable<string> {
   const name = container.at('name').text
   const annotations = pod.at('metadata').at('annotations')
-  yield* seccompWarnings(
-    annotations.key(`container.seccomp.security.alpha.kubernetes.io/${name}`),
-    container,
-  )
   const annotation = annotations.key(APP_ARMOR_PREFIX + name)
   const inherited = pod.at('spec').at('securityContext').at('appArmorProfile')
   const isInherited =

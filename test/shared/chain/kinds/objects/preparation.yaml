@@ -30,6 +30,14 @@ an AppArmor annotation becomes a field:
     metadata.annotations: { container.apparmor.security.beta.kubernetes.io/app: unconfined }
   has: { spec.containers.0.securityContext.appArmorProfile.type: Unconfined }
   warns: [deprecated since v1.30]
+annotations for AppArmor and seccomp each get a warning:
+  of: pod
+  with:
+    metadata.annotations:
+      container.apparmor.security.beta.kubernetes.io/app: unconfined
+      container.seccomp.security.alpha.kubernetes.io/app: unconfined
+      seccomp.security.alpha.kubernetes.io/pod: unconfined
+  warns: [deprecated since v1.30, io/pod, io/app]
 fields of disabled features are dropped:
   of: pod
   with:
