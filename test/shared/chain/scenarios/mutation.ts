@@ -131,6 +131,15 @@ const only = (a: JsonObject, object: JsonObject = MAP): Scenario => ({
 
 export const PATCHES: Row[] = [
   [
+    'stringData becomes data only after the last mutating webhook',
+    {
+      object: { apiVersion: 'v1', kind: 'Secret', metadata },
+      hooks: { a: { ...AGAIN, ...adds('/stringData', { k: 'v' }) }, b: {}, v: {} },
+    },
+    '201 a b v',
+    '"data":{"k":"dg=="}',
+  ],
+  [
     'Ignore does not forgive a patch that does not apply',
     only({ ...IGNORE, ...removes('/data/none') }),
     '500 a',
