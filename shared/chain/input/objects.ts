@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { MAX_FAULTS } from '../../limits/review.ts'
+import { isPolicyKind, POLICY_GROUP } from '../../policy/document/kinds.ts'
 import type { Path } from '../../policy/document/shape.ts'
 import { fieldAt, listAt, stringAt } from '../fields.ts'
 import type { InputFault, InputObject, InputPlace } from '../source.ts'
@@ -58,4 +59,13 @@ function stepsOf(field: string, root: JsonValue): Path {
 function placeIn(document: InputDocument, path: Path, offset: number | undefined) {
   const inText = offset === undefined ? undefined : document.placeInText(path, offset)
   return inText !== undefined && inText.line > 0 ? inText : document.place(path)
+}
+
+/** True for an image policy or an exception. Our functions hold these, not the API server. */
+export function isImagePolicy({ object }: InputObject): boolean {
+  const kind = stringAt(object, 'kind')
+  return (
+    stringAt(object, 'apiVersion').startsWith(`${POLICY_GROUP}/`) &&
+    (isPolicyKind(kind) || kind === 'PolicyException')
+  )
 }

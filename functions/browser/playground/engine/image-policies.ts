@@ -1,10 +1,9 @@
 import type { HookCall } from '#shared/chain/answerer.ts'
-import { stringAt } from '#shared/chain/fields.ts'
+import { isImagePolicy } from '#shared/chain/input/objects.ts'
 import type { SimulationInput } from '#shared/chain/input/options.ts'
 import { TYPES_MINOR } from '#shared/chain/kinds/load.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { CompiledPolicy, PolicyFault } from '#shared/policy/types.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
 import { STAND_IN_SETTINGS } from './image-settings.ts'
@@ -25,8 +24,7 @@ export async function loadImagePolicies(
   objects: readonly InputObject[],
   { minor = TYPES_MINOR, namespace = 'default' }: Pick<SimulationInput, 'minor' | 'namespace'>,
 ): Promise<ImagePolicies> {
-  if (!objects.some(isImageDocument))
-    return { policies: [], cluster: objects, faults: [], notes: [] }
+  if (!objects.some(isImagePolicy)) return { policies: [], cluster: objects, faults: [], notes: [] }
   const options = { ...STAND_IN_SETTINGS, ignoreOtherKinds: true, defaultNamespace: namespace }
   const { policies, faults, warnings } = await loadPolicies([{ name: 'cluster', text }], options)
   const generated = await generateWebhooks(policies, {
@@ -38,7 +36,7 @@ export async function loadImagePolicies(
   )
   return {
     policies,
-    cluster: [...objects.filter((each) => !isImageDocument(each)), ...configurations],
+    cluster: [...objects.filter((each) => !isImagePolicy(each)), ...configurations],
     faults: [
       ...faults.map(placed),
       ...generated.faults.map(({ path, message }) => ({ message: `${path}: ${message}` })),
@@ -51,12 +49,6 @@ export async function loadImagePolicies(
 /** True for a call to a webhook that `loadImagePolicies` made. */
 export function isImageCall({ url }: HookCall): boolean {
   return url.startsWith(`${BASE_URL}/`)
-}
-
-function isImageDocument({ object }: InputObject): boolean {
-  const kind = stringAt(object, 'kind')
-  const isInGroup = stringAt(object, 'apiVersion').startsWith(`${POLICY_GROUP}/`)
-  return isPolicyKind(kind) || (isInGroup && kind === 'PolicyException')
 }
 
 function placed({ file, line, column, path, message }: PolicyFault): InputFault {

@@ -1,26 +1,15 @@
 import { readPolicyFiles } from '#functions/config/policy-files.ts'
-import { stringAt } from '#shared/chain/fields.ts'
 import { identityOf } from '#shared/chain/input/cluster.ts'
-import { readObjects } from '#shared/chain/input/objects.ts'
+import { isImagePolicy, readObjects } from '#shared/chain/input/objects.ts'
 import type { InputObject } from '#shared/chain/source.ts'
 import type { Simulation } from '#shared/chain/types.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { badInput, refuseFaults } from '../faults.ts'
 import type { GivenObjects } from '../files.ts'
 import { placeText } from '../text/sheet.ts'
-
-/** True for an image policy or an exception. Our functions hold these, not the API server. */
-export function isImagePolicy({ object }: InputObject): boolean {
-  const kind = stringAt(object, 'kind')
-  return (
-    stringAt(object, 'apiVersion').startsWith(`${POLICY_GROUP}/`) &&
-    (isPolicyKind(kind) || kind === 'PolicyException')
-  )
-}
 
 /** Throws `CONFIG_INVALID` if nothing is left to submit. */
 export function withoutImagePolicies({ manifests, old, cluster }: GivenObjects): GivenObjects {
