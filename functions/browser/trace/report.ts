@@ -1,4 +1,5 @@
 import { objectDiff } from '#shared/chain/display/diff.ts'
+import { mostTelling } from '#shared/chain/display/focus.ts'
 import type { TraceStep } from '#shared/chain/trace.ts'
 import type { ChainResult, Simulation } from '#shared/chain/types.ts'
 import { MAX_SHOWN_STEPS } from '#shared/limits/pages.ts'
@@ -13,17 +14,19 @@ const NO_ROOM = html`<p class="muted">This page is full. Simulate the request al
 
 const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
 
-/** What became of each request. Of several, the first with the worst verdict is open. */
+/** What became of each request. Of several, the most telling with the worst verdict is open. */
 export function reportView(
   simulations: readonly Simulation[],
   placeView = placeText,
   remarks?: Markup,
 ): Markup {
-  const [worst] = worstOf(simulations)
+  const candidates = worstOf(simulations)
+  const isRefused = candidates[0]?.result.verdict === 'refused'
+  const [worst] = isRefused ? candidates : mostTelling(candidates)
   if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
   const verdict = verdictView(headlineOf(simulations), worst, placeView)
   if (simulations.length === 1) return html`${verdict}${remarks}${sectionsOf(worst, placeView)}`
-  const detailed = detailedOf(simulations)
+  const detailed = detailedOf([worst, ...simulations])
   const requests = simulations.map((simulation, index) => {
     const { title, owner, result } = simulation
     return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>

@@ -1,4 +1,4 @@
-import type { StepOutcome } from '#shared/chain/trace.ts'
+import { mostTelling } from '#shared/chain/display/focus.ts'
 import type { Simulation } from '#shared/chain/types.ts'
 import { count } from '../../common/output.ts'
 import { overallVerdict } from '../data.ts'
@@ -26,7 +26,11 @@ export function simulationText(
   sheet.some(listed, MAX_LISTED, '', (simulation) => writeVerdict(sheet, simulation))
   if (verdict === 'undecided') writeSuspects(sheet, simulations)
   if (verdict !== 'refused') writeGuesses(sheet, simulations)
-  const explained = sheet.verbose ? simulations : verdict === 'refused' ? worst : mostTelling(worst)
+  const explained = sheet.verbose
+    ? simulations
+    : verdict === 'refused'
+      ? worst
+      : mostTelling(worst).slice(0, MAX_TRACED)
   const isTraced = sheet.verbose || explained.length <= MAX_TRACED
   sheet.some(explained, MAX_LISTED, '', (simulation) => {
     if (simulations.length > 1) sheet.heading(`── ${simulation.title} `.padEnd(sheet.columns, '─'))
@@ -64,22 +68,6 @@ function writeVerdict(
     ],
     source,
   )
-}
-
-/** The requests that a webhook or policy acted on; else those that met one; else those submitted. */
-function mostTelling(simulations: readonly Simulation[]): Simulation[] {
-  const beyond = (...quiet: StepOutcome[]) =>
-    simulations.filter(({ result }) =>
-      result.steps.some(
-        ({ stage, outcome }) => /webhook|policy/.test(stage) && !quiet.includes(outcome),
-      ),
-    )
-  const telling =
-    [beyond('skipped', 'passed'), beyond('skipped')].find(({ length }) => length > 0) ??
-    simulations.filter(({ owner }) => !owner)
-  // Between a Deployment and its Pod, the ReplicaSet has nothing to add.
-  const owners = new Set(telling.map(({ owner }) => owner))
-  return telling.filter(({ title, owner }) => !owner || !owners.has(title)).slice(0, MAX_TRACED)
 }
 
 function writeDetails(sheet: Sheet, simulation: Simulation): void {
