@@ -5,6 +5,7 @@ import { SCENARIOS } from '#test/shared/chain/scenarios/all.ts'
 import {
   AGAIN,
   adds,
+  appliesLabel,
   callsIn,
   type HookSetup,
   IDLE,
@@ -41,7 +42,7 @@ function comparable(value: object) {
 
 const onTheWire = (calls: HookCall[]) => calls.map(({ url, review }) => ({ url, review }))
 
-/** Up to six mutating webhooks that read and write the same two labels. */
+/** Up to six mutating webhooks and a policy that read and write the same two labels. */
 function generated(seed: number): Scenario {
   const random = new Random(seed)
   const key = () => random.pick(['p', 'q'])
@@ -66,9 +67,16 @@ function generated(seed: number): Scenario {
   const mutating = [...'abcdef'.slice(random.below(5))].map((name) => [name, hook()])
   const hooks = { ...Object.fromEntries(mutating), v: {} }
   const object = random.pick([MAP, POD, KITE])
-  if (random.chance(0.6)) return { hooks, object }
+  const policy = random.chance(0.2) && {
+    policy: {
+      ...appliesLabel(key(), key()),
+      ...(random.chance(0.6) && AGAIN),
+      ...(random.chance(0.3) && when(`!has(object.metadata.labels.${key()})`)),
+    },
+  }
+  if (random.chance(0.6)) return { hooks, object, ...policy }
   const body = { metadata: { labels: { tier: random.pick(['web', 'db']) } } }
-  return { hooks, existing: [object], patch: { type: 'merge', body } }
+  return { hooks, existing: [object], patch: { type: 'merge', body }, ...policy }
 }
 
 describe.skipIf(MISSING.length > 0)('the chain calls webhooks as a real API server does', () => {

@@ -40,12 +40,10 @@ export function mutate(
   try {
     const patched = patch(value, input, cluster)
     const error = conversionError(input, cluster)
-    return error
-      ? { error }
-      : {
-          ...patched,
-          object: input.matched.kind.withDefaults(patched.object, { staysVersioned: true }),
-        }
+    if (error) return { error }
+    if (patched.object === input.request.object) return patched
+    const object = input.matched.kind.withDefaults(patched.object, { staysVersioned: true })
+    return { ...patched, object }
   } catch (thrown) {
     // Variables can nest a value more deeply than any one expression.
     if (thrown instanceof RangeError) throw internalError('exceeded max depth')

@@ -36,7 +36,10 @@ const UNCHANGED: Ending = { outcome: 'passed', reason: 'it changed nothing' }
 const OTHER_VERSION =
   'another policy patched another version, and only the version that runs last keeps its changes'
 
-/** One pass of the MutatingAdmissionPolicy stage, which gives the object to go on with. */
+/**
+ * One pass of the MutatingAdmissionPolicy stage, which gives the object to go on with: the
+ * identical one unless a patch was applied.
+ */
 export function mutatingPolicies(
   policies: readonly InputObject[],
   bindings: readonly InputObject[],
@@ -125,6 +128,7 @@ class MutatingPass {
     const kind = this.#lastKind
     const copy = kind && this.#copies.get(kind)
     if (kind === undefined || copy === undefined) return undefined
+    if (copy === this.#request.object) return copy
     try {
       return convertedBack(copy, kind, this.#request.resource.kind, this.#context.cluster.catalog)
     } catch (thrown) {

@@ -39,8 +39,9 @@ export async function runMutation(
     for (const each of [run, policies, webhooks.reinvocation]) each.round = round
     for (const plugin of stages.plugins) mutateWith(plugin, current(), run)
     run.begin('mutating-policy', 'MutatingAdmissionPolicy')
-    run.object = stages.mutatingPolicies(current(), run, policies)
-    if (policies.isRequested) webhooks.hasFractionalTime = false
+    const patched = stages.mutatingPolicies(current(), run, policies)
+    if (patched !== run.object) webhooks.hasFractionalTime = false
+    run.object = patched
     await webhooks.run(current(), (object) => {
       run.object = object
     })

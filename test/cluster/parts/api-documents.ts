@@ -2,7 +2,7 @@ import { createDevCertificates } from '#functions/local/tls.ts'
 import type { GroupVersionKind } from '#shared/admission/types.ts'
 import type { JsonValue } from '#shared/json.ts'
 import type { Api } from './api.ts'
-import { startControlPlane } from './control-plane.ts'
+import { MUTATING_POLICY_FLAGS, startControlPlane } from './control-plane.ts'
 import type { Workspace } from './workspace.ts'
 
 export interface OpenApiSchema {
@@ -35,11 +35,7 @@ export async function startReferenceServer(
   flags: readonly string[] = [],
 ): Promise<Api> {
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
-  const { api } = await startControlPlane(workspace, tls, [
-    '--feature-gates=MutatingAdmissionPolicy=true',
-    '--runtime-config=admissionregistration.k8s.io/v1beta1,admissionregistration.k8s.io/v1alpha1',
-    ...flags,
-  ])
+  const { api } = await startControlPlane(workspace, tls, [...MUTATING_POLICY_FLAGS, ...flags])
   return api
 }
 

@@ -151,3 +151,8 @@ function kubeconfig(server: string, ca: string, token: string): object {
     'current-context': name,
   }
 }
+
+export const MUTATING_POLICY_FLAGS = [
+  '--feature-gates=MutatingAdmissionPolicy=true',
+  '--runtime-config=admissionregistration.k8s.io/v1beta1,admissionregistration.k8s.io/v1alpha1',
+]

@@ -7,8 +7,16 @@ import { scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
 import { stringAt } from '#shared/chain/fields.ts'
 import type { ChainRequest } from '#shared/chain/types.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { KITES, resourceOf, type Scenario, staged } from '#test/shared/chain/scenarios/scenario.ts'
-import { startApiServer } from './control-plane.ts'
+import {
+  appliesLabel,
+  boundPolicy,
+  KITE,
+  KITES,
+  resourceOf,
+  type Scenario,
+  staged,
+} from '#test/shared/chain/scenarios/scenario.ts'
+import { MUTATING_POLICY_FLAGS, startApiServer } from './control-plane.ts'
 import { startNeighbours } from './neighbours.ts'
 import type { Workspace } from './workspace.ts'
 
@@ -34,7 +42,7 @@ function pathOf(request: Pick<ChainRequest, 'resource' | 'namespace' | 'name' | 
 /** A real API server, and an HTTPS server that plays the scripted webhooks of one scenario at a time. */
 export async function startScenarioServer(workspace: Workspace) {
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
-  const { api, send } = await startApiServer(workspace, tls, [])
+  const { api, send } = await startApiServer(workspace, tls, MUTATING_POLICY_FLAGS)
   const { inForce } = await startNeighbours(workspace, tls, api)
   let current: { answer: Answerer; calls: HookCall[]; path: string }
 
@@ -73,11 +81,27 @@ export async function startScenarioServer(workspace: Workspace) {
     return send('PATCH', url, patch.body as object, `application/${PATCH_TYPES[patch.type]}`)
   }
 
+  /** Policies are in force once a marker that was written after them is. */
+  async function enforce(policies: readonly JsonObject[], name: string): Promise<void> {
+    const labels = { marker: name }
+    const marker = boundPolicy(name, appliesLabel('seen'), {
+      objectSelector: { matchLabels: labels },
+    })
+    for (const object of [...policies, ...marker]) await create(object)
+    // A custom resource, because the API server needs a while to publish its schema for policies.
+    const path = '/apis/toys.test/v1/namespaces/default/kites?dryRun=All'
+    const probe = { ...KITE, metadata: { name, labels } }
+    await vi.waitUntil(
+      async () => (await send('POST', path, probe)).text.includes('"seen"'),
+      60_000,
+    )
+  }
+
   let count = 0
   return async (scenario: Scenario) => {
     const namespace = `site${count++}`
     const site = { namespace, origin, caBundle: btoa(tls.ca) }
-    const { objects, configurations, answers, request } = staged(scenario, site)
+    const { objects, configurations, policies, answers, request } = staged(scenario, site)
     const account = {
       apiVersion: 'v1',
       kind: 'ServiceAccount',
@@ -85,6 +109,7 @@ export async function startScenarioServer(workspace: Workspace) {
     }
     for (const object of [objects[0]!, account, ...objects.slice(1), ...configurations])
       await create(object)
+    if (policies.length > 0) await enforce(policies, `after-${namespace}`)
     await inForce()
     current = { answer: scriptedAnswerer(answers), calls: [], path: pathOf(request) }
     const answered = await submit(request)

@@ -1,4 +1,5 @@
 import { PATCHES, REINVOCATION } from './mutation.ts'
+import { POLICIES } from './policies.ts'
 import { MATCHING, VERBS } from './requests.ts'
 import { RESPONSES, TIMEOUTS } from './responses.ts'
 
@@ -6,6 +7,7 @@ import { RESPONSES, TIMEOUTS } from './responses.ts'
 export const SCENARIOS = {
   matching: MATCHING,
   reinvocation: REINVOCATION,
+  policies: POLICIES,
   patches: PATCHES,
   responses: RESPONSES,
   timeouts: TIMEOUTS,

@@ -9,6 +9,8 @@ export type HookSetup = JsonObject & { says?: ScriptedAnswer | ScriptedAnswer[] 
 /** One request, for the chain and for a real API server alike. By default it creates `MAP`. */
 export interface Scenario extends Partial<ChainRequest> {
   hooks: Record<string, HookSetup>
+  /** Fields of the spec of a MutatingAdmissionPolicy. The order of several would be random. */
+  policy?: JsonObject
   /** Objects that are created before any webhook exists. */
   existing?: JsonObject[]
 }
@@ -63,6 +65,30 @@ export const covers = (rule: JsonObject = {}) => ({
 /** A patch that applies and changes nothing. */
 export const IDLE = patches({ op: 'test', path: '/nothing', value: null })
 
+export const applies = (expression: string) => ({
+  mutations: [{ patchType: 'ApplyConfiguration', applyConfiguration: { expression } }],
+})
+export const computes = (operation: string) => ({
+  mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression: `[JSONPatch{${operation}}]` } }],
+})
+export const appliesLabel = (key: string, value = 'yes') =>
+  applies(`Object{metadata: Object.metadata{labels: {'${key}': '${value}'}}}`)
+
+/** A MutatingAdmissionPolicy and its binding. */
+export function boundPolicy(name: string, fields: JsonObject, matchResources: JsonObject) {
+  const common = { apiVersion: 'admissionregistration.k8s.io/v1beta1', metadata: { name } }
+  const { rules } = covers({ operations: ['CREATE', 'UPDATE'], scope: 'Namespaced' })
+  const usual = { reinvocationPolicy: 'Never', matchConstraints: { resourceRules: rules } }
+  return [
+    { ...common, kind: 'MutatingAdmissionPolicy', spec: { ...usual, ...fields } },
+    {
+      ...common,
+      kind: 'MutatingAdmissionPolicyBinding',
+      spec: { policyName: name, matchResources },
+    },
+  ]
+}
+
 /** Where a scenario takes place. */
 export interface Site {
   namespace: string
@@ -72,11 +98,11 @@ export interface Site {
 
 export function resourceOf(object: JsonObject) {
   const [version = '', group = ''] = `${object.apiVersion}`.split('/').reverse()
-  return { group, version, resource: `${object.kind}s`.toLowerCase() }
+  return { group, version, resource: `${object.kind}s`.toLowerCase().replace(/ys$/, 'ies') }
 }
 
 /** The objects, answers and request of a scenario. Its webhooks see only its own namespace. */
-export function staged({ hooks, existing = [], ...given }: Scenario, site: Site) {
+export function staged({ hooks, policy, existing = [], ...given }: Scenario, site: Site) {
   const { namespace, origin, caBundle } = site
   const webhooks = Object.entries(hooks).map(
     ([name, { says: _, namespaceSelector, ...fields }]) => ({
@@ -109,6 +135,9 @@ export function staged({ hooks, existing = [], ...given }: Scenario, site: Site)
       metadata: { name: namespace },
       webhooks: webhooks.filter(({ name }) => name.startsWith('v') === (phase === 'Validating')),
     })),
+    policies: policy
+      ? boundPolicy(namespace, policy, { namespaceSelector: { matchLabels: { site: namespace } } })
+      : [],
     answers: Object.fromEntries(
       Object.entries(hooks).map(([name, { says = {} }]) => [`${name}.hooks.test`, [says].flat()]),
     ),
@@ -128,8 +157,11 @@ export function playScenario(
   scenario: Scenario,
   site: Site = { namespace: 'shop', origin: 'https://hooks.test', caBundle: '' },
 ): Promise<ChainResult> {
-  const { objects, configurations, answers, request } = staged(scenario, site)
-  return play([KITES, ...objects, ...configurations], request, { answers, isComplete: true })
+  const { objects, configurations, policies, answers, request } = staged(scenario, site)
+  return play([KITES, ...objects, ...configurations, ...policies], request, {
+    answers,
+    isComplete: true,
+  })
 }
 
 export function callsIn({ steps }: ChainResult) {
