@@ -1,7 +1,7 @@
 a required field is there:
   of: oven
   with: { spec.fuel: null }
-  refused: 'spec.fuel: Required value'
+  refused: "spec.fuel: Required value"
 a value is one of its enum:
   of: oven
   with: { spec.fuel: oil }
@@ -41,11 +41,11 @@ a number has bounds and steps:
 a list has a largest size:
   of: oven
   with: { spec.modes: [a, b, c, d] }
-  refused: 'Too many: 4'
+  refused: "Too many: 4"
 a map has a largest size:
   of: oven
   with: { spec.timers: { a: 1m, b: 1m, c: 1m } }
-  refused: 'Too many: 3'
+  refused: "Too many: 3"
 oneOf takes only one:
   of: oven
   with: { spec.power.battery: true }
@@ -65,16 +65,16 @@ a map list has each key once:
 an embedded object has a kind:
   of: oven
   with: { spec.manual.kind: null }
-  refused: 'spec.manual.kind: Required value'
+  refused: "spec.manual.kind: Required value"
 a status has its schema:
   of: oven
   update: { status.replicas: 10 }
   via: status
-  refused: 'status.replicas: Invalid value: 10'
+  refused: "status.replicas: Invalid value: 10"
 a rule at the root sees the name:
   of: oven
   with: { metadata.name: fridge }
-  refused: 'failed rule: self.metadata.name'
+  refused: "failed rule: self.metadata.name"
 a rule chooses its path and computes its message:
   of: oven
   with: { spec.heat: 260 }
@@ -82,11 +82,11 @@ a rule chooses its path and computes its message:
 a rule chooses its reason:
   of: oven
   with: { spec.note: cold }
-  refused: 'spec: Forbidden: ovens are hot'
+  refused: "spec: Forbidden: ovens are hot"
 a rule that cannot be evaluated refuses:
   of: oven
   with: { spec.heat: null }
-  refused: 'no such key: heat evaluating rule'
+  refused: "no such key: heat evaluating rule"
 a whole number is a double where the schema says so:
   of: oven
   with: { spec.humidity: 1 }
@@ -114,7 +114,7 @@ a set is the same in another order:
 the items of a map list are paired by key:
   of: oven
   update: { spec.racks: [{ name: low, load: 0 }, { name: top, load: 0 }] }
-  refused: 'is invalid: spec.racks[1].load'
+  refused: "is invalid: spec.racks[1].load"
 an invalid value may stay:
   of: oven
   with: { apiVersion: bakery.example/v1alpha1, spec.serial: AB, spec.racks.0.load: -1 }
@@ -140,7 +140,7 @@ a CRD is named after its plural and group:
 a CRD has a schema:
   of: definition
   with: { spec.versions.0.schema: null }
-  refused: 'openAPIV3Schema: Required value'
+  refused: "openAPIV3Schema: Required value"
 a CRD has one storage version:
   of: definition
   with: { spec.versions.0.storage: false }

@@ -58,7 +58,7 @@ annotations may fill 256 KiB:
 annotations may not have a byte more:
   of: configMap
   with: { metadata.annotations.a: x*262144 }
-  refused: 'Too long: may not be more than 262144 bytes'
+  refused: "Too long: may not be more than 262144 bytes"
 a finalizer needs a domain:
   of: configMap
   with: { metadata.finalizers: [keep] }
@@ -83,7 +83,8 @@ only one owner is the controller:
 an owner that is named twice is kept once:
   of: configMap
   with:
-    metadata.ownerReferences.1: { apiVersion: apps/v1, kind: Deployment, name: shop, uid: one, controller: true }
+    metadata.ownerReferences.1:
+      { apiVersion: apps/v1, kind: Deployment, name: shop, uid: one, controller: true }
   has: { metadata.ownerReferences.1: null }
   warns: [contains duplicate entries;]
 an update cannot start a deletion:

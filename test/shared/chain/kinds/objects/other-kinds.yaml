@@ -13,12 +13,12 @@ a ConfigMap holds one MiB:
 a Secret holds one MiB:
   of: secret
   with: { data.more: x*1398100 }
-  refused: 'data: Too long'
+  refused: "data: Too long"
 immutable data stays:
   of: configMap
   with: { immutable: true }
   update: { data.mode: slow, immutable: false }
-  refused: 'data: Forbidden'
+  refused: "data: Forbidden"
 immutable data can be labelled:
   of: secret
   with: { immutable: true }
@@ -30,7 +30,7 @@ the type of a Secret stays:
 a TLS Secret has both keys:
   of: secret
   with: { type: kubernetes.io/tls }
-  refused: 'data[tls.crt]: Required value'
+  refused: "data[tls.crt]: Required value"
 empty TLS keys are a warning:
   of: secret
   with: { type: kubernetes.io/tls, data: { tls.crt: "", tls.key: "" } }
@@ -42,11 +42,11 @@ a login has a user or a password:
 a Docker config is JSON, and never shown:
   of: secret
   with: { type: kubernetes.io/dockerconfigjson, stringData: { .dockerconfigjson: oops } }
-  refused: '<secret contents redacted>'
+  refused: "<secret contents redacted>"
 several ports need names:
   of: service
   with: { spec.ports.1: { port: 81 } }
-  refused: 'spec.ports[1].name: Required value'
+  refused: "spec.ports[1].name: Required value"
 a node port needs its type:
   of: service
   with: { spec.ports.0.nodePort: 30001 }
@@ -66,7 +66,7 @@ a load balancer is not headless:
 an ExternalName Service needs its name:
   of: service
   with: { spec.type: ExternalName }
-  refused: 'spec.externalName: Required value'
+  refused: "spec.externalName: Required value"
 an externalName on another type is a warning:
   of: service
   with: { spec.externalName: a }
@@ -81,7 +81,7 @@ a path of an Ingress is absolute:
 a claim asks for storage:
   of: claim
   with: { spec.resources: null }
-  refused: 'spec.resources[storage]: Required value'
+  refused: "spec.resources[storage]: Required value"
 a claim is immutable:
   of: claim
   update: { spec.accessModes: [ReadWriteMany] }

@@ -5,7 +5,7 @@ errors come in the order of the checks:
 init containers share names with the others:
   of: pod
   with: { spec.initContainers: [{ name: app, image: a }] }
-  refused: 'spec.initContainers[0].name: Duplicate value'
+  refused: "spec.initContainers[0].name: Duplicate value"
 an image is not padded:
   of: pod
   with: { spec.containers.0.image: "app " }
@@ -13,7 +13,7 @@ an image is not padded:
 only a sidecar has probes among init containers:
   of: fullPod
   with: { spec.initContainers.1.restartPolicy: null }
-  refused: 'startupProbe: Forbidden'
+  refused: "startupProbe: Forbidden"
 a restart policy is for sidecars alone:
   of: pod
   with:
@@ -45,7 +45,8 @@ a variable has one source:
 a variable may start with a digit and read a label:
   of: pod
   with:
-    spec.containers.0.env: [{ name: 1st, valueFrom: { fieldRef: { fieldPath: "metadata.labels['a']" } } }]
+    spec.containers.0.env:
+      [{ name: 1st, valueFrom: { fieldRef: { fieldPath: "metadata.labels['a']" } } }]
 a variable cannot read every field:
   of: fullPod
   with: { spec.containers.0.env.0.valueFrom.fieldRef.fieldPath: status.phase }
@@ -68,7 +69,7 @@ a volume has one source:
 a volume is declared once:
   of: pod
   with: { spec.volumes: [{ name: a }, { name: a }] }
-  refused: 'spec.volumes[1].name: Duplicate value'
+  refused: "spec.volumes[1].name: Duplicate value"
 a path is mounted once:
   of: fullPod
   with: { spec.containers.0.volumeMounts.1: { name: host, mountPath: /tmp } }
@@ -141,7 +142,8 @@ a toleration of any value names none:
 a spread constraint is given once:
   of: fullPod
   with:
-    spec.topologySpreadConstraints.1: { maxSkew: 2, topologyKey: zone, whenUnsatisfiable: DoNotSchedule }
+    spec.topologySpreadConstraints.1:
+      { maxSkew: 2, topologyKey: zone, whenUnsatisfiable: DoNotSchedule }
   refused: 'Duplicate value: "{zone, DoNotSchedule}"'
 old labels, annotations and drivers are warnings:
   of: pod
@@ -199,7 +201,16 @@ a Pod is not created with ephemeral containers:
 an ephemeral container has no resources:
   of: pod
   update:
-    spec.ephemeralContainers: [{ name: a, image: a, targetContainerName: b, restartPolicy: Always, resources: { limits: { cpu: 1 } } }]
+    spec.ephemeralContainers:
+      [
+        {
+          name: a,
+          image: a,
+          targetContainerName: b,
+          restartPolicy: Always,
+          resources: { limits: { cpu: 1 } },
+        },
+      ]
   via: ephemeralcontainers
   refused: cannot be set for an Ephemeral Container
 a resize keeps the class:

@@ -23,7 +23,8 @@ matchLabelKeys become part of the selector:
   of: fullPod
   with: { spec.topologySpreadConstraints.0.matchLabelKeys: [app, absent] }
   has:
-    spec.topologySpreadConstraints.0.labelSelector.matchExpressions: [{ key: app, operator: In, values: [shop] }]
+    spec.topologySpreadConstraints.0.labelSelector.matchExpressions:
+      [{ key: app, operator: In, values: [shop] }]
 an AppArmor annotation becomes a field:
   of: pod
   with:

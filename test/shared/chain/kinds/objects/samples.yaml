@@ -28,16 +28,30 @@ fullPod:
     schedulingGates: [{ name: example.com/queue }]
     tolerations: [{ key: gpu, operator: Equal, value: a, effect: NoExecute, tolerationSeconds: 5 }]
     topologySpreadConstraints:
-      - { maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule, minDomains: 2, nodeTaintsPolicy: Honor, labelSelector: {} }
+      - {
+          maxSkew: 1,
+          topologyKey: zone,
+          whenUnsatisfiable: DoNotSchedule,
+          minDomains: 2,
+          nodeTaintsPolicy: Honor,
+          labelSelector: {},
+        }
     affinity:
       nodeAffinity:
         requiredDuringSchedulingIgnoredDuringExecution:
           nodeSelectorTerms: [{ matchExpressions: [{ key: cores, operator: Gt, values: ["4"] }] }]
         preferredDuringSchedulingIgnoredDuringExecution:
-          - { weight: 1, preference: { matchExpressions: [{ key: zone, operator: In, values: [a] }] } }
+          - {
+              weight: 1,
+              preference: { matchExpressions: [{ key: zone, operator: In, values: [a] }] },
+            }
       podAntiAffinity:
         preferredDuringSchedulingIgnoredDuringExecution:
-          - { weight: 1, podAffinityTerm: { topologyKey: zone, namespaces: [shop], labelSelector: {}, matchLabelKeys: [app] } }
+          - {
+              weight: 1,
+              podAffinityTerm:
+                { topologyKey: zone, namespaces: [shop], labelSelector: {}, matchLabelKeys: [app] },
+            }
     securityContext:
       fsGroup: 1
       fsGroupChangePolicy: Always
@@ -49,7 +63,10 @@ fullPod:
       - { name: tmp, emptyDir: {} }
       - { name: disk, persistentVolumeClaim: { claimName: disk } }
       - { name: host, hostPath: { path: /var/log, type: Directory } }
-      - { name: keys, secret: { secretName: keys, defaultMode: 256, items: [{ key: a, path: a, mode: 256 }] } }
+      - {
+          name: keys,
+          secret: { secretName: keys, defaultMode: 256, items: [{ key: a, path: a, mode: 256 }] },
+        }
       - { name: share, nfs: { server: files, path: /share } }
       - name: about
         downwardAPI:
@@ -64,7 +81,8 @@ fullPod:
       - name: scratch
         ephemeral:
           volumeClaimTemplate:
-            spec: &claimSpec { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+            spec:
+              &claimSpec { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
     initContainers:
       - { name: setup, image: setup:1 }
       - { name: proxy, image: proxy:1, restartPolicy: Always, startupProbe: { grpc: { port: 90 } } }
@@ -79,13 +97,25 @@ fullPod:
           - { name: KEY, valueFrom: { secretKeyRef: { name: keys, key: a } } }
         envFrom: [{ prefix: SHOP_, configMapRef: { name: settings } }]
         volumeMounts:
-          - { name: tmp, mountPath: /tmp, subPath: app, mountPropagation: None, readOnly: true, recursiveReadOnly: Enabled }
+          - {
+              name: tmp,
+              mountPath: /tmp,
+              subPath: app,
+              mountPropagation: None,
+              readOnly: true,
+              recursiveReadOnly: Enabled,
+            }
         volumeDevices: [{ name: disk, devicePath: /dev/disk }]
         resources: { requests: { cpu: 100m }, limits: { cpu: "1" } }
         resizePolicy: [{ resourceName: cpu, restartPolicy: NotRequired }]
         lifecycle: { postStart: { exec: { command: [warm] } }, preStop: { sleep: { seconds: 5 } } }
-        livenessProbe: { tcpSocket: { port: 80 }, successThreshold: 1, terminationGracePeriodSeconds: 1 }
-        readinessProbe: { httpGet: { port: http, scheme: HTTP, httpHeaders: [{ name: Accept, value: text }] }, periodSeconds: 1 }
+        livenessProbe:
+          { tcpSocket: { port: 80 }, successThreshold: 1, terminationGracePeriodSeconds: 1 }
+        readinessProbe:
+          {
+            httpGet: { port: http, scheme: HTTP, httpHeaders: [{ name: Accept, value: text }] },
+            periodSeconds: 1,
+          }
         securityContext:
           runAsUser: 1000
           privileged: false
@@ -99,7 +129,11 @@ deployment:
   spec:
     replicas: 2
     minReadySeconds: 1
-    selector: { matchLabels: { app: shop }, matchExpressions: [{ key: tier, operator: NotIn, values: [db] }] }
+    selector:
+      {
+        matchLabels: { app: shop },
+        matchExpressions: [{ key: tier, operator: NotIn, values: [db] }],
+      }
     strategy: { type: RollingUpdate, rollingUpdate: { maxSurge: 0, maxUnavailable: 50% } }
     template: &template
       metadata: { labels: { app: shop } }
@@ -143,7 +177,13 @@ job:
 cronJob:
   apiVersion: batch/v1
   kind: CronJob
-  spec: { schedule: "*/5 1-3 ? jan MON", concurrencyPolicy: Forbid, failedJobsHistoryLimit: 1, jobTemplate: { spec: *jobSpec } }
+  spec:
+    {
+      schedule: "*/5 1-3 ? jan MON",
+      concurrencyPolicy: Forbid,
+      failedJobsHistoryLimit: 1,
+      jobTemplate: { spec: *jobSpec },
+    }
 podTemplate: { apiVersion: v1, kind: PodTemplate, template: *template }
 configMap:
   apiVersion: v1
@@ -151,13 +191,18 @@ configMap:
   metadata:
     labels: { app: shop }
     finalizers: [example.com/keep]
-    ownerReferences: [{ apiVersion: apps/v1, kind: Deployment, name: shop, uid: one, controller: true }]
+    ownerReferences:
+      [{ apiVersion: apps/v1, kind: Deployment, name: shop, uid: one, controller: true }]
   data: { mode: fast }
 secret: { apiVersion: v1, kind: Secret, type: Opaque, stringData: { mode: fast } }
 service:
   apiVersion: v1
   kind: Service
-  spec: { selector: { app: shop }, ports: [{ name: http, port: 80, protocol: TCP, targetPort: http, appProtocol: http }] }
+  spec:
+    {
+      selector: { app: shop },
+      ports: [{ name: http, port: 80, protocol: TCP, targetPort: http, appProtocol: http }],
+    }
 loadBalancer:
   apiVersion: v1
   kind: Service
@@ -179,7 +224,17 @@ ingress:
     ingressClassName: edge
     rules:
       - host: shop.example
-        http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: shop, port: { number: 80 } } } }] }
+        http:
+          {
+            paths:
+              [
+                {
+                  path: /,
+                  pathType: Prefix,
+                  backend: { service: { name: shop, port: { number: 80 } } },
+                },
+              ],
+          }
 claim: { apiVersion: v1, kind: PersistentVolumeClaim, spec: *claimSpec }
 namespace: { apiVersion: v1, kind: Namespace, spec: { finalizers: [example.com/keep] } }
 serviceAccount: { apiVersion: v1, kind: ServiceAccount, secrets: [{ name: token, kind: Secret }] }
@@ -208,7 +263,13 @@ definition:
           openAPIV3Schema:
             type: object
             properties:
-              rolls: { type: array, items: { type: string }, x-kubernetes-list-type: set, x-kubernetes-validations: [{ rule: self.size() > 0 }] }
+              rolls:
+                {
+                  type: array,
+                  items: { type: string },
+                  x-kubernetes-list-type: set,
+                  x-kubernetes-validations: [{ rule: self.size() > 0 }],
+                }
 oven:
   apiVersion: bakery.example/v1
   kind: Oven

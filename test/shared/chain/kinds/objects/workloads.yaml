@@ -1,11 +1,11 @@
 a selector matches its template:
   of: deployment
   with: { spec.template.metadata.labels.tier: db }
-  refused: '`selector` does not match template `labels`'
+  refused: "`selector` does not match template `labels`"
 a selector is required:
   of: replicaSet
   with: { spec.selector: null }
-  refused: 'spec.selector: Required value'
+  refused: "spec.selector: Required value"
 a selector has known operators:
   of: deployment
   with: { spec.selector.matchExpressions.0.operator: Is }
@@ -17,7 +17,7 @@ a selector is immutable:
 a template is validated like a Pod:
   of: podTemplate
   with: { template.spec.containers.0.name: App }
-  refused: 'template.spec.containers[0].name: Invalid value'
+  refused: "template.spec.containers[0].name: Invalid value"
 the image of a template may be a blank:
   of: deployment
   with: { spec.template.spec.containers.0.image: " " }
@@ -32,7 +32,7 @@ a rollout has to make progress:
 Recreate has no rolling update:
   of: deployment
   update: { spec.strategy.type: Recreate }
-  refused: 'spec.strategy.rollingUpdate: Forbidden'
+  refused: "spec.strategy.rollingUpdate: Forbidden"
 a DaemonSet surges or is unavailable:
   of: daemonSet
   with: { spec.updateStrategy.rollingUpdate.maxSurge: 1 }
@@ -60,11 +60,11 @@ a Job needs a restart policy:
 a selector of a Job has to be declared manual:
   of: job
   with: { spec.selector.matchLabels.a: b, spec.template.metadata.labels.a: b }
-  refused: '`selector` not auto-generated'
+  refused: "`selector` not auto-generated"
 a copied Job has the labels of another:
   of: job
   with: { spec.template.metadata.labels: { controller-uid: other, job-name: other } }
-  refused: 'labels[controller-uid]: Invalid value'
+  refused: "labels[controller-uid]: Invalid value"
 the template of a Job is immutable:
   of: job
   update: { spec.template.spec.containers.0.image: app:2 }
