@@ -1,3 +1,4 @@
 import { suiteConfig } from '../runner/config.ts'
 
-export default suiteConfig('test/infra')
+// Every run of osls works in `.serverless` at the root and removes it, whatever its output folder.
+export default suiteConfig('test/infra', { fileParallelism: false })
