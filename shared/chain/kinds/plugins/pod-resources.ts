@@ -12,7 +12,8 @@ export function podAmounts(pod: JsonObject, side: 'requests' | 'limits'): Amount
   const starts: Amounts[] = []
   for (const container of objectsAt(pod, 'spec', 'initContainers')) {
     for (const [name, amount] of of(container)) {
-      const together = plus(amount, sidecars.get(name) ?? '0')
+      const beside = sidecars.get(name)
+      const together = beside === undefined ? amount : plus(amount, beside)
       if (container.restartPolicy === 'Always') sidecars.set(name, together)
       else starts.push(new Map([[name, together]]))
     }
