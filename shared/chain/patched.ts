@@ -1,6 +1,6 @@
 import { applyPatch } from '../admission/patch.ts'
 import { type JsonObject, parseJson, stringifyJson } from '../json.ts'
-import { MAX_PATCHED_CHARS } from '../limits/api-server.ts'
+import { MAX_MUTATOR_PATCH_OPERATIONS, MAX_PATCHED_CHARS } from '../limits/api-server.ts'
 import { typeMetaOf } from './api-version.ts'
 import { type Catalog, DecodeError, type ServedKind } from './catalog.ts'
 import { asEncoded } from './encode.ts'
@@ -11,6 +11,9 @@ const MANAGED_FIELDS = /^\/metadata\/managedFields(\/|$)/
 
 /** Applies the JSON patch of a webhook or policy. Throws `PATCH_INVALID` if it does not apply. */
 export function withOperations(object: JsonObject, operations: readonly JsonObject[]): JsonObject {
+  if (operations.length > MAX_MUTATOR_PATCH_OPERATIONS) {
+    throw internalError(`more than ${MAX_MUTATOR_PATCH_OPERATIONS} operations cannot be simulated`)
+  }
   // A real object has managed fields for these operations to work on; a simulated one does not.
   const relevant = operations.filter((each) => !MANAGED_FIELDS.test(stringAt(each, 'path')))
   return withinBounds(() => applyPatch(asEncoded(object), relevant))

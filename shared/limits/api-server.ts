@@ -1,4 +1,4 @@
-import { MIB } from './units.ts'
+import { KIB, MIB } from './units.ts'
 
 /** A request as a whole, milliseconds: the default of the API server's `--request-timeout`. */
 export const REQUEST_TIMEOUT_MS = 60_000
@@ -9,8 +9,17 @@ export const WRITE_TIMEOUT_MS = 34_000
 /** A request body, bytes: the API server's own bound. */
 export const MAX_SERVER_BODY_BYTES = 3 * MIB
 
-/** Operations in a client's JSON patch: the API server's own bound. Webhooks have none. */
+/** Operations in a client's JSON patch: the API server's own bound. */
 export const MAX_CLIENT_PATCH_OPERATIONS = 10_000
+
+/**
+ * Operations in the patch of a webhook or policy. The API server has no such bound, but each
+ * insertion may move a whole list.
+ */
+export const MAX_MUTATOR_PATCH_OPERATIONS = 50_000
+
+/** A webhook's answer that is read as YAML, characters: the parser needs up to 1 KB for each. */
+export const MAX_YAML_REPLY_CHARS = 64 * KIB
 
 /** A stored object, bytes: etcd's default. */
 export const MAX_STORED_BYTES = 1.5 * MIB

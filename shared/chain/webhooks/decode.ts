@@ -1,5 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
+import { MAX_YAML_REPLY_CHARS } from '../../limits/api-server.ts'
 import { parseYaml } from '../../yaml.ts'
 import { fieldAt, stringAt } from '../fields.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
@@ -40,6 +41,7 @@ function parseBody(body: string): JsonValue | undefined {
     if ('error' in parsed) throw undecodable(parsed.error)
     return parsed.value
   }
+  if (body.length > MAX_YAML_REPLY_CHARS) throw undecodable('the body is not a JSON object')
   try {
     return parseYaml(body)[0]
   } catch (thrown) {

@@ -46,6 +46,18 @@ const times = <T>(length: number, make: (index: number) => T) =>
 /** What a real API server answers only by chance, with a node, or after a long time. */
 const OFFLINE: Row[] = [
   [
+    'megabytes of garbage are not parsed',
+    { hooks: { a: { says: { http: { body: '['.repeat(2_000_000) } } } } },
+    '500 a',
+    'not a JSON object',
+  ],
+  [
+    'a patch cannot have operations without bound',
+    { hooks: { a: { says: { patch: `[${'{},'.repeat(50_000)}{}]` } } } },
+    '500 a',
+    'cannot be simulated',
+  ],
+  [
     'a CONNECT shows its options, which no objectSelector matches',
     { ...EXEC, hooks: { a: selects('x', 'DoesNotExist'), v: {} } },
     '200 v',
