@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { fileReason } from '#functions/disk/file-reason.ts'
 import type { TextFile } from '#functions/disk/read.ts'
+import { stringAt } from '#shared/chain/fields.ts'
 import { readObjects } from '#shared/chain/input/objects.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
 import { MAX_INPUT_BYTES } from '#shared/limits/inputs.ts'
@@ -37,7 +38,19 @@ export async function readGiven(
     throw badInput(`--old ${old.join(', ')}: no objects`)
   if (reader.skipped.length > 0)
     notes.add(`left out, since they are not manifests: ${reader.skipped.join(', ')}`)
+  if (endsWithConfiguration(given.manifests))
+    notes.add(
+      'webhooks and policies in -f do not judge the objects before them: use --with for that',
+    )
   return given
+}
+
+/** True for `-f pod.yaml -f webhooks.yaml`, where the second `-f` is probably a mistake. */
+function endsWithConfiguration(manifests: readonly InputObject[]): boolean {
+  const configures = manifests.map(({ object }) =>
+    stringAt(object, 'apiVersion').startsWith('admissionregistration.k8s.io/'),
+  )
+  return configures.at(-1) === true && configures.includes(false)
 }
 
 class ObjectReader {

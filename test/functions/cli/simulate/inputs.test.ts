@@ -16,6 +16,14 @@ describe('inputs', () => {
     expect([code, said]).toEqual([0, expect.stringContaining('CREATE Pod default/web STDIN:1')])
   })
 
+  test.each([
+    ['-f @pod -f @hooks', true],
+    ['-f @hooks -f @pod', false],
+  ])('%s is told that its webhooks come too late: %s', async (line, isTold) => {
+    const { said } = await scratch({ pod: [POD], hooks: HOOKS }).simulate(line)
+    expect(said.includes('do not judge the objects before them')).toBe(isTold)
+  })
+
   test('a folder is read to its depth, without what is submitted or is no manifest', async () => {
     const files = {
       'pod.yaml': [POD],
