@@ -1,11 +1,11 @@
 import type { ChainContext, ClusterState } from '../context.ts'
-import { nameOf } from '../fields.ts'
+import { nameOf, stringAt } from '../fields.ts'
 import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { mutatingPolicies } from '../policies/mutating.ts'
 import { validatingPolicies } from '../policies/validating.ts'
 import type { InputFault } from '../source.ts'
-import { invalid } from '../status.ts'
+import { fieldErrorText, invalid } from '../status.ts'
 import type { AdmissionChain, ChainOptions, LoadedChain } from '../types.ts'
 import { hooksOf } from '../webhooks/hook.ts'
 import { admitRequest } from './admit.ts'
@@ -17,6 +17,10 @@ import { asStored, creationOf, pastContext } from './stored.ts'
 import { objectErrors } from './validation.ts'
 
 const ADMISSION_GROUP = 'admissionregistration.k8s.io'
+
+/** What v1beta1 allowed, and a cluster that is old enough still holds. */
+const LEGACY =
+  /^webhooks\[\d+\]\.(name: Duplicate value|sideEffects: Unsupported value: "(Some|Unknown)")/
 
 /** Builds the admission chain of a cluster from its objects. */
 export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
@@ -31,7 +35,11 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
     ...entry,
     object: asStored(entry.object, entry.resource, past),
   }))
-  const faults = [...entries.flatMap((entry) => configurationFaults(entry, past)), ...undecodable]
+  const isDumped = (index: number) => stringAt(given[index]?.object, 'metadata', 'uid') !== ''
+  const refused = entries.flatMap((entry, index) =>
+    configurationFaults(entry, isDumped(index), past),
+  )
+  const faults = [...refused, ...undecodable]
   if (faults.length > 0) return { ok: false, faults }
   const cluster = clusterStateOf(entries, settings)
   const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
@@ -46,13 +54,16 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
 /** Only what configures the chain has to be valid. Of other objects, a sketch is often enough. */
 function configurationFaults(
   { object, resource, locate }: ClusterEntry,
+  isDumped: boolean,
   context: ChainContext,
 ): InputFault[] {
   if (![ADMISSION_GROUP, 'apiextensions.k8s.io'].includes(resource.gvr.group)) return []
-  return objectErrors(creationOf(object, resource), context).map((error) => ({
-    message: invalid(resource.kind.gvk, nameOf(object), [error]).message,
-    place: locate?.(error.path, error.offset),
-  }))
+  return objectErrors(creationOf(object, resource), context)
+    .filter((error) => !(isDumped && LEGACY.test(fieldErrorText(error))))
+    .map((error) => ({
+      message: invalid(resource.kind.gvk, nameOf(object), [error]).message,
+      place: locate?.(error.path, error.offset),
+    }))
 }
 
 function dynamicStages(

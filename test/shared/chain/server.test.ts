@@ -206,6 +206,16 @@ describe('a cluster from files', () => {
     expect(callsIn(result).map(({ configuration }) => configuration)).toEqual(['a', 'a-b', 'b'])
   })
 
+  it('takes sideEffects Unknown only from a dump, and then refuses a dry run', async () => {
+    const webhook = { ...mutating?.webhooks[0], sideEffects: 'Unknown' }
+    const written = { ...mutating, webhooks: [webhook, webhook] }
+    const dumped = [...objects, { ...written, metadata: { name: 'old', uid: '1' } }]
+    await expect(play([written], { object: MAP })).rejects.toThrow('Unsupported value')
+    expect(summary(await play(dumped, { object: MAP }))).toBe('201 a a')
+    const { status } = await play(dumped, { object: MAP, dryRun: true })
+    expect(status.message).toBe('admission webhook "a.hooks.test" does not support dry run')
+  })
+
   it('calls no webhook about a webhook configuration', async () => {
     expect(summary(await play(cluster, { object: { ...mutating, metadata } }))).toBe('201')
   })
