@@ -24,7 +24,10 @@ function drawn(alphabet: string, length: number, source: Random): string {
   return Array.from({ length }, draw).join('')
 }
 
+/** RFC 3339 has four digits for the year, while a grace period may be any number. */
+const LAST_TIME = Date.UTC(9999, 11, 31)
+
 /** `metav1.Time`, which has whole seconds. */
 export function timestampOf(epochMs: number): string {
-  return `${new Date(epochMs).toISOString().slice(0, 19)}Z`
+  return `${new Date(Math.min(epochMs, LAST_TIME)).toISOString().slice(0, 19)}Z`
 }

@@ -1,6 +1,6 @@
 import { DecodeError } from '../catalog.ts'
 import { deprecationOf } from '../kinds/deprecation.ts'
-import { badRequest, notFound, StatusError } from '../status.ts'
+import { notFound, plainError, StatusError } from '../status.ts'
 import type { ChainRequest, ChainResult } from '../types.ts'
 import { readBody } from './body.ts'
 import { create } from './create.ts'
@@ -21,7 +21,7 @@ export async function admitRequest(
     return run.succeeded(await handle(route(request, stages, run)))
   } catch (thrown) {
     if (thrown instanceof StatusError) return run.refused(thrown.status)
-    if (thrown instanceof DecodeError) return run.refused(badRequest(thrown.message).status)
+    if (thrown instanceof DecodeError) return run.refused(plainError(thrown.message).status)
     throw thrown
   }
 }

@@ -2,13 +2,14 @@ import type { JsonObject } from '../../json.ts'
 import { labelsIn, matchesLabels } from '../../policy/selector.ts'
 import { fieldAt, nameOf, objectAt, stringAt, stringsAt, withMetadata } from '../fields.ts'
 import { timestampOf } from '../generated.ts'
-import { conflict, notFound, resourceText } from '../status.ts'
+import { conflict, invalid, notFound, resourceText } from '../status.ts'
 import { attributesOf, type RoutedRequest } from './route.ts'
 import { runMutation, runValidation } from './stages.ts'
 import { inRequestedVersion, readStored, untilUnchanged, withoutManagedFields } from './storage.ts'
 
 /** Deletes one object. It stays in `run.object` if finalizers or a grace period keep it. */
 export async function deleteObject(routed: RoutedRequest): Promise<void> {
+  await checkOptions(routed)
   const stored = readStored(routed)
   if (stored === undefined) throw notFound(routed.resource.gvr, routed.name)
   routed.run.object = await deleteStored(stored, routed)
@@ -17,6 +18,7 @@ export async function deleteObject(routed: RoutedRequest): Promise<void> {
 /** Admission sees each object on its own, without a name. The first refusal spares the rest. */
 export async function deleteCollection(routed: RoutedRequest): Promise<void> {
   const { request, resource, namespace, run } = routed
+  await checkOptions(routed)
   if (!run.cluster.isComplete) run.assume('the collection holds only the objects that were given')
   for (const object of run.cluster.list(resource.gvr, namespace)) {
     if (!matchesLabels(request.selector ?? {}, labelsIn(object))) continue
@@ -25,6 +27,18 @@ export async function deleteCollection(routed: RoutedRequest): Promise<void> {
     await deleteStored(inRequestedVersion(object, routed), routed)
     run.attempt++
   }
+}
+
+async function checkOptions({ request }: RoutedRequest): Promise<void> {
+  const { builtInKind } = await import('../kinds/built-in.ts')
+  const kind = builtInKind('meta.k8s.io/v1', 'meta/v1.DeleteOptions')
+  const { propagationPolicy = 'Background' } = kind.decode(request.options ?? {}).object
+  if (propagationPolicy === 'Background' || COLLECTOR_FINALIZERS.has(`${propagationPolicy}`)) return
+  const value = JSON.stringify(propagationPolicy)
+  const detail = 'supported values: "Foreground", "Background", "Orphan", "nil"'
+  throw invalid(kind.gvk, '', [
+    { path: 'propagationPolicy', type: 'Unsupported value', value, detail },
+  ])
 }
 
 async function deleteStored(stored: JsonObject, routed: RoutedRequest): Promise<JsonObject | null> {

@@ -234,6 +234,8 @@ export const VERBS: Row[] = [
     { hooks: idle, existing: [RUNNING], subresource: 'eviction', object: EVICTION },
     '201 a b v',
   ],
+  ['the options of a DELETE have types', deletes(RUNNING, { gracePeriodSeconds: 'soon' }), '500'],
+  ['a propagation policy is one of three', deletes(MAP, { propagationPolicy: 'orphan' }), '422'],
   ['a DELETE passes both phases', deletes(MAP), '200 a v', 'DeleteOptions'],
   [
     'a finalizer keeps a deleted object',
