@@ -1,5 +1,6 @@
 import type { Operation } from '../../admission/types.ts'
 import type { JsonObject } from '../../json.ts'
+import { typeMetaOf } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
 import { fieldAt, nameOf, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
@@ -71,11 +72,12 @@ function contentOf(
     const options = { propagationPolicy: 'Background', ...body }
     return input.isCollection ? { options } : { options, stored }
   }
-  if (operation === 'CONNECT') return { stored, object: { ...typeOf(resource), ...body } }
+  if (operation === 'CONNECT')
+    return { stored, object: { ...typeMetaOf(resource.kind.gvk), ...body } }
   if (operation === 'CREATE' && resource.subresource !== '') {
     return {
       stored,
-      object: { ...typeOf(resource), metadata: { name }, ...body },
+      object: { ...typeMetaOf(resource.kind.gvk), metadata: { name }, ...body },
       options: { fieldValidation },
     }
   }
@@ -131,10 +133,6 @@ function assumedParent(object: JsonObject, subresource: string): JsonObject {
 function replicasOf(object: JsonObject, { kind }: ServedResource) {
   const path = stringAt(kind.custom?.version, 'subresources', 'scale', 'specReplicasPath')
   return fieldAt(object, ...(path || '.spec.replicas').slice(1).split('.')) ?? 1
-}
-
-function typeOf({ kind: { gvk } }: ServedResource): JsonObject {
-  return { apiVersion: gvk.group ? `${gvk.group}/${gvk.version}` : gvk.version, kind: gvk.kind }
 }
 
 /** `CREATE Pod shop/web`, with a `*` for what the API server will fill in. */
