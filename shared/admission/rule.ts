@@ -30,7 +30,7 @@ export function ruleMismatch(
 }
 
 /** True when a rule's list has the value or `*`. */
-export function hasOrAll(entries: readonly string[], value: string): boolean {
+function hasOrAll(entries: readonly string[], value: string): boolean {
   return entries.includes('*') || entries.includes(value)
 }
 

@@ -1,24 +1,8 @@
 import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { objectAt } from '../fields.ts'
-import { plainError } from '../status.ts'
 import { elementsOf, isGranularList, isGranularObject, type MergeElement } from './elements.ts'
 import { itemSchema, memberSchema } from './schema.ts'
-import { schemaMismatch } from './typed.ts'
-
-/**
- * The live object with an apply configuration merged in by the schema's list and map types. What
- * the configuration leaves out stays. Throws `StatusError` if it does not fit the schema.
- */
-export function structuredMerge(
-  live: JsonObject,
-  applied: JsonObject,
-  schema: TypeSchema,
-): JsonObject {
-  const mismatch = schemaMismatch(applied, schema)
-  if (mismatch) throw plainError(`failed to convert patch object to typed object: ${mismatch}`)
-  return mergeMembers(live, applied, schema)
-}
 
 /**
  * The atomic lists, maps and structs that a configuration sets, such as `.spec.containers[0].args`.
@@ -38,7 +22,10 @@ export function atomicPaths(applied: JsonValue, schema: TypeSchema, path = ''): 
   return isJsonObject(applied) && schema.topology === 'atomic' ? [path, ...inner] : inner
 }
 
-/** `structuredMerge` for a configuration that is known to fit. */
+/**
+ * The live object with an apply configuration merged in by the schema's list and map types. What
+ * the configuration leaves out stays. It must have passed `schemaMismatch`.
+ */
 export function mergeMembers(
   live: JsonObject,
   applied: JsonObject,
