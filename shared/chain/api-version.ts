@@ -2,6 +2,11 @@ import type { GroupVersionKind } from '../admission/types.ts'
 
 type GroupVersion = Pick<GroupVersionKind, 'group' | 'version'>
 
+export const ADMISSION_GROUP = 'admissionregistration.k8s.io'
+
+/** Objects of these groups change the chain itself. */
+export const CONFIGURING_GROUPS = [ADMISSION_GROUP, 'apiextensions.k8s.io']
+
 /** `apps/v1`, or `v1` in the core group. */
 export function apiVersionOf({ group, version }: GroupVersion): string {
   return group === '' ? version : `${group}/${version}`

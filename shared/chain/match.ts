@@ -107,7 +107,7 @@ function whyNoRule(
   others: readonly ServedResource[],
 ): string {
   const { gvr, subresource } = request.resource
-  const none = `no rule covers ${request.operation} ${resourceText(gvr)}${subresource && `/${subresource}`}`
+  const none = `no rule covers ${request.operation} ${resourceText(gvr, subresource)}`
   if (matchedBy(rules, request, others))
     return `${none} in ${gvr.version}, and matchPolicy is Exact`
   for (const [index, rule] of rules.entries()) {

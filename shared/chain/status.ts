@@ -22,9 +22,9 @@ export class StatusError extends Error {
 
 export type GroupResource = Pick<GroupVersionResource, 'group' | 'resource'>
 
-/** `pods` or `deployments.apps`. */
-export function resourceText({ group, resource }: GroupResource): string {
-  return group === '' ? resource : `${resource}.${group}`
+/** `pods`, `deployments.apps` or `deployments.apps/scale`. */
+export function resourceText({ group, resource }: GroupResource, subresource = ''): string {
+  return resource + (group && `.${group}`) + (subresource && `/${subresource}`)
 }
 
 export function badRequest(message: string): StatusError {

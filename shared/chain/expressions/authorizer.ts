@@ -95,6 +95,6 @@ function missingRoleText({ roleRef }: JsonObject): string {
 
 function checkText(check: Check): string {
   const { verb, path, subresource, name, namespace } = check
-  const target = path || `${resourceText(check)}${subresource && `/${subresource}`}`
+  const target = path || resourceText(check, subresource)
   return `${verb} ${target}${name && ` "${name}"`}${namespace && ` in namespace ${namespace}`}`
 }

@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../json.ts'
+import { CONFIGURING_GROUPS } from '../api-version.ts'
 import type { ClusterState } from '../context.ts'
 import { nameOf, stringAt, withMetadata } from '../fields.ts'
 import { storageKeyOf } from '../server/cluster.ts'
@@ -7,9 +8,6 @@ import type { InputFault, InputObject } from '../source.ts'
 import { type GroupResource, resourceText } from '../status.ts'
 import type { AdmissionChain, ChainPorts, ChainRequest, ChainResult } from '../types.ts'
 import type { SimulationInput } from './options.ts'
-
-/** Objects of these groups change the chain itself. */
-const CONFIGURING_GROUPS = ['admissionregistration.k8s.io', 'apiextensions.k8s.io']
 
 /** The given objects of a cluster, those of `old` in place of their namesakes. */
 export function givenObjects(input: SimulationInput): InputObject[] {

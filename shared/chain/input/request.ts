@@ -14,13 +14,6 @@ import { userNamed } from './user.ts'
 
 type Content = Pick<ChainRequest, 'object' | 'locate' | 'patch' | 'stored' | 'options'>
 
-const VERBS: Readonly<Record<Operation, string>> = {
-  CREATE: 'create',
-  UPDATE: 'update',
-  DELETE: 'delete',
-  CONNECT: 'connect',
-}
-
 /** The request that kubectl would send for a manifest. Throws `Unsendable` and `StatusError`. */
 export function requestFor(
   manifest: InputObject,
@@ -31,9 +24,9 @@ export function requestFor(
   const { user = userNamed(), dryRun, timeoutMs, isCollection } = input
   const { gvr, subresource, verbs } = resource
   const operation = input.operation ?? impliedOperation(target, input)
-  const verb = isCollection ? 'deletecollection' : VERBS[operation]
+  const verb = isCollection ? 'deletecollection' : operation.toLowerCase()
   if (!verbs.includes(verb)) {
-    const what = `${resourceText(gvr)}${subresource && `/${subresource}`}`
+    const what = resourceText(gvr, subresource)
     throw new Unsendable('kind', `${what} does not support ${verb}, only ${verbs.join(', ')}`)
   }
   const needsName = !isCollection && (operation !== 'CREATE' || subresource !== '')

@@ -1,3 +1,4 @@
+import { ADMISSION_GROUP, CONFIGURING_GROUPS } from '../api-version.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
 import { nameOf, stringAt } from '../fields.ts'
 import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
@@ -15,8 +16,6 @@ import { RequestRun } from './run.ts'
 import type { ChainStages } from './stages.ts'
 import { asStored, creationOf, pastContext } from './stored.ts'
 import { objectErrors } from './validation.ts'
-
-const ADMISSION_GROUP = 'admissionregistration.k8s.io'
 
 /** What v1beta1 allowed, and a cluster that is old enough still holds. */
 const LEGACY =
@@ -57,7 +56,7 @@ function configurationFaults(
   isDumped: boolean,
   context: ChainContext,
 ): InputFault[] {
-  if (![ADMISSION_GROUP, 'apiextensions.k8s.io'].includes(resource.gvr.group)) return []
+  if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
   return objectErrors(creationOf(object, resource), context)
     .filter((error) => !(isDumped && LEGACY.test(fieldErrorText(error))))
     .map((error) => ({

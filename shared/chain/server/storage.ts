@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
+import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { MAX_STORED_BYTES, MAX_WRITE_ATTEMPTS } from '../../limits/api-server.ts'
 import { typeMetaOf } from '../api-version.ts'
 import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
@@ -55,7 +55,7 @@ export async function untilUnchanged<T>(
     run.begin('storage', 'storage')
     const patched = patches.reduce((object, patch) => mergePatch(object, patch), stored)
     const changed = parent.kind.decode(patched).object
-    if (changesBetween(stored, changed).length === 0) return result
+    if (isJsonEqual(stored, changed)) return result
     const reason = 'another client changed the stored object, so admission starts over'
     run.end({ outcome: 'skipped', reason })
     if (count === MAX_WRITE_ATTEMPTS) run.spend(run.remainingMs())

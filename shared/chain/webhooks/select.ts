@@ -1,3 +1,4 @@
+import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
 import { matchRequest } from '../match.ts'
@@ -47,7 +48,7 @@ export function selectHook(
 
 function matchHook(hook: Hook, request: RequestAttributes, context: ChainContext) {
   // Otherwise a broken webhook could prevent its own repair.
-  if (request.resource.gvr.group === 'admissionregistration.k8s.io') {
+  if (request.resource.gvr.group === ADMISSION_GROUP) {
     const reason = 'webhooks are never called for admission configurations'
     return { isMatch: false, reason } as const
   }

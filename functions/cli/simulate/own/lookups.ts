@@ -1,3 +1,4 @@
+import { apiVersionOf } from '#shared/chain/api-version.ts'
 import type { ServedResource } from '#shared/chain/catalog.ts'
 import type { ClusterState } from '#shared/chain/context.ts'
 import { fieldAt } from '#shared/chain/fields.ts'
@@ -29,7 +30,7 @@ export class ClusterLookups {
   answer({ pathname, searchParams }: URL): Response {
     const [, group = '', version = '', namespace = '', resource, name] =
       ROUTE.exec(decodeURIComponent(pathname)) ?? []
-    const apiVersion = group ? `${group}/${version}` : version
+    const apiVersion = apiVersionOf({ group, version })
     if (resource === undefined) return json(200, { resources: this.#discovered(apiVersion) })
     const cluster = this.#cluster
     const served = cluster?.catalog.resource({ group, version, resource })

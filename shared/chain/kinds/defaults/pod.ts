@@ -48,7 +48,7 @@ function podResources(pod: JsonObject): JsonObject {
 }
 
 const isCompute = (name: string) => name === 'cpu' || name === 'memory'
-const isHugePages = (name: string) => name.startsWith('hugepages-')
+export const isHugePages = (name: string) => name.startsWith('hugepages-')
 
 function withRequests(container: JsonObject): JsonObject {
   const resources = objectAt(container, 'resources')

@@ -6,7 +6,7 @@ import { resourceText } from '../../status.ts'
 
 /** `pods`, `pods/resize` or `ingresses.networking.k8s.io`. */
 export function targetOf({ resource: { gvr, subresource } }: RequestAttributes): string {
-  return resourceText(gvr) + (subresource && `/${subresource}`)
+  return resourceText(gvr, subresource)
 }
 
 /** The request's object, if it is written to this target by one of these operations. */

@@ -29,5 +29,5 @@ function checkOf(resource: ServedResource): KindCheck | undefined {
   const { gvr, subresource } = resource
   if (subresource === 'scale') return (scale) => scale.at('spec').at('replicas').nonNegative()
   if (resource.kind.custom) return customCheck(resource)
-  return KIND_CHECKS[resourceText(gvr) + (subresource && `/${subresource}`)]
+  return KIND_CHECKS[resourceText(gvr, subresource)]
 }

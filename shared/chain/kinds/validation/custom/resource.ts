@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject } from '../../../../json.ts'
+import { typeMetaOf } from '../../../api-version.ts'
 import type { ServedResource } from '../../../catalog.ts'
 import { objectAt, stringAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
@@ -24,10 +25,9 @@ const UNCHECKED =
 
 /** The checks of a custom resource, or of its status. */
 export function customCheck({ kind, subresource }: ServedResource): KindCheck {
-  const { group, version, kind: name } = kind.gvk
   const schema = objectAt(kind.custom?.version, 'schema', 'openAPIV3Schema')
   return (object, old, context) => {
-    const wrong = Object.entries({ kind: name, apiVersion: `${group}/${version}` }).filter(
+    const wrong = Object.entries(typeMetaOf(kind.gvk)).filter(
       ([key, text]) => object.at(key).text !== text,
     )
     for (const [key, text] of wrong) object.at(key).invalid(`must be ${text}`, object.at(key).text)

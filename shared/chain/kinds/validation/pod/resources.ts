@@ -1,4 +1,5 @@
 import { roundedUp } from '../../../../cel/library/quantity.ts'
+import { isHugePages } from '../../defaults/pod.ts'
 import { amountOf, compareAmounts } from '../../strategy/pod-spec.ts'
 import type { ObjectField } from '../field.ts'
 import { qualifiedNameErrors } from '../names.ts'
@@ -9,7 +10,6 @@ const OTHER_STANDARD =
   /^((requests|limits)\.(cpu|memory|ephemeral-storage)|(requests\.)?storage|pods|services|secrets|configmaps)$/
 
 const isExtended = (name: string) => name.includes('/') && !name.includes('kubernetes.io/')
-const isHugePages = (name: string) => name.startsWith('hugepages-')
 
 export function isFractional(quantity: ObjectField): boolean {
   const amount = amountOf(quantity.value)
