@@ -4,14 +4,15 @@
  */
 export const LAYERS: Readonly<Record<string, string>> = {
   shared:
-    '* limits yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < chain < webhook report',
+    '* limits yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < chain < webhook report < scan',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
   'shared/engine': 'facts < * existing hand-over messages',
   'shared/chain':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
+  'shared/scan': '* < read blame images waivers < cluster < judge < fix reports',
   functions:
-    'deployment < platform < door < policy-bundle < apps < entries < disk < config < local < browser < cli',
+    'deployment < platform < door < policy-bundle < apps < entries < disk < config < local < browser public < cli',
 }
 
 /** Folders that only the command line runs: no deployed function imports them, not even their types. */
@@ -22,10 +23,12 @@ export const COMMAND_LINE_ONLY = [
   'shared/policy/compile',
   'shared/chain',
   'shared/webhook',
+  'shared/scan',
   'functions/disk',
   'functions/config',
   'functions/local',
   'functions/browser',
+  'functions/public',
   'functions/cli',
 ]
 

@@ -1,0 +1,47 @@
+import type { ChainContext, RequestAttributes } from '../chain/context.ts'
+import type { InputFault, InputObject } from '../chain/source.ts'
+import type { JsonObject } from '../json.ts'
+import type { FaultyField, ScanFinding, ScanPolicy } from './report.ts'
+
+/** A finding whose fields are not placed in the file yet. */
+export interface UnplacedFinding extends Omit<ScanFinding, 'place' | 'fields' | 'via' | 'waiver'> {
+  fields: readonly FaultyField[]
+}
+
+/** One thing that a policy says about a request. It may say several. */
+export type PolicyJudgement =
+  | UnplacedFinding
+  | { verdict: 'pass'; policy: string }
+  | { verdict: 'skip'; policy: string; reason: string }
+
+/** What is asked of the policies. */
+export interface JudgedRequest {
+  /** As validating admission sees it. */
+  request: RequestAttributes
+  context: ChainContext
+  /** False if `request.user` is only a stand-in. */
+  isUserKnown: boolean
+  /** False for a policy that is not asked this time. */
+  asks(policy: string): boolean
+}
+
+/** Countersign's own webhooks. */
+export interface ImageJudge {
+  policies: readonly ScanPolicy[]
+  faults: readonly InputFault[]
+  /** `pinned` is the object with the digests that mutate adds, if it adds any. Calls may overlap. */
+  judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[]; pinned?: JsonObject }>
+}
+
+/** What a scan needs from outside. */
+export interface ScanPorts {
+  /** Epoch milliseconds. */
+  now: number
+  /**
+   * Called once, with the image policies and PolicyExceptions of the input, which may be none.
+   * Undefined if there is no image policy. The default asks no registry.
+   */
+  images?: ((documents: readonly InputObject[]) => Promise<ImageJudge | undefined>) | undefined
+  /** Awaited between objects, so it can let other work run, or end the scan by throwing. */
+  progress?: ((done: { objects: number; files: number }) => void | Promise<void>) | undefined
+}

@@ -1,0 +1,125 @@
+import type { InputFault, InputPlace } from '../chain/source.ts'
+
+/**
+ * `warn`: a check failed under the action Warn or Audit. `skip`: the policy does not apply.
+ * `unknown`: the answer depends on something that was not given.
+ */
+export type ScanVerdict = 'pass' | 'fail' | 'warn' | 'skip' | 'unknown'
+
+/** Stands in for a policy where the API server itself objects. No policy can have this name. */
+export const API_SERVER = 'API server'
+
+/** Keys and indices, from the root of an object. */
+export type FieldSteps = readonly (string | number)[]
+
+/** A stretch of one line. `endColumn` is exclusive, and columns count UTF-16 code units. */
+export interface ScanRegion extends InputPlace {
+  endColumn: number
+}
+
+export type FieldFix = { type: 'set'; value: string | number | boolean } | { type: 'remove' }
+
+/** A field of a manifest that made a check fail, by its value or by its absence. */
+export interface FaultyField {
+  path: FieldSteps
+  /** Only if the check leaves no choice. */
+  fix?: FieldFix | undefined
+}
+
+export interface PlacedField extends FaultyField {
+  /** The field, or its nearest parent that the file has. */
+  place: ScanRegion
+}
+
+/** Why a finding does not count. A cluster knows nothing of waivers. */
+export interface FindingWaiver {
+  by: 'baseline' | 'comment' | 'exception'
+  reason: string
+  /** Its end, as it was written. */
+  until?: string | undefined
+  place?: InputPlace | undefined
+}
+
+/** One check that an object failed, or that could not be decided. */
+export interface ScanFinding {
+  verdict: 'fail' | 'warn' | 'unknown'
+  /** The name of one of the report's `policies`. */
+  policy: string
+  binding?: string | undefined
+  /** `namespace/name` of the parameter object. */
+  param?: string | undefined
+  /** `validations[1]`, `matchConditions`, or a stage of the API server such as `PodSecurity`. */
+  check: string
+  /** Where the check stands in its policy. */
+  checkPlace?: InputPlace | undefined
+  /** In the API server's words. For `unknown`, what is missing and how to give it. */
+  message: string
+  /** The kind that is at fault, if a controller makes it from the object: `Pod` for a Deployment. */
+  via?: string | undefined
+  /** That of the first field, or else of the object. */
+  place: ScanRegion
+  fields: readonly PlacedField[]
+  waiver?: FindingWaiver | undefined
+}
+
+export interface SkippedPolicy {
+  policy: string
+  reason: string
+}
+
+/** A manifest and what each policy said about it. */
+export interface ScannedObject {
+  apiVersion: string
+  kind: string
+  /** Ends in `*` if the API server generates it. */
+  name: string
+  /** Empty for cluster-scoped objects. */
+  namespace: string
+  /** `locate([])` of its manifest, which tells it from all others. */
+  place: ScanRegion
+  /** The first of fail, unknown, warn, pass and skip that applies. Waived findings do not count. */
+  verdict: ScanVerdict
+  findings: readonly ScanFinding[]
+  passed: readonly string[]
+  skipped: readonly SkippedPolicy[]
+}
+
+export interface ScanPolicy {
+  /** Unique within a scan. */
+  name: string
+  /** Empty for `API_SERVER`. */
+  kind: string
+  /** Its label `controlId`. */
+  control?: string | undefined
+  /** From its annotations. */
+  description?: string | undefined
+  url?: string | undefined
+  severity?: string | undefined
+  place?: InputPlace | undefined
+}
+
+/** Pairs of object and policy. A pair is `waived` if all of its findings are. */
+export type VerdictCounts = Record<ScanVerdict | 'waived', number>
+
+/** Something to know that is no verdict. A strict scan fails on every type but `assumed` and `info`. */
+export interface ScanNotice extends InputFault {
+  type: 'unused-policy' | 'uncovered-file' | 'stale-waiver' | 'assumed' | 'info'
+}
+
+/** The result of a scan, as plain JSON. */
+export interface ScanReport {
+  /** 0: passed. 1: findings. 2: bad input, or nothing failed but something is unknown. */
+  exitCode: 0 | 1 | 2
+  /** The names of the files that were scanned. */
+  files: readonly string[]
+  /** In the order of the input. */
+  objects: readonly ScannedObject[]
+  /** Objects of a very large scan that were judged and counted, but are not listed. */
+  unlisted: number
+  /** `API_SERVER` is among them only if it has findings. */
+  policies: readonly (ScanPolicy & { counts: VerdictCounts })[]
+  counts: VerdictCounts
+  /** Input that could not be used. Everything else was still judged. */
+  faults: readonly InputFault[]
+  notices: readonly ScanNotice[]
+}
