@@ -1,26 +1,24 @@
 import { Command, Option } from 'commander'
+import { chainFlags, repeatable } from '../common/flags.ts'
 import type { Cli } from '../common/io.ts'
 import { formatOption } from '../common/output.ts'
 import type { SimulateOptions } from './options.ts'
 
-const repeated = (value: string, earlier: string[] = []) => [...earlier, value]
-
 /** `countersign simulate`: the API server's admission chain, without an API server. */
 export function simulateCommand(cli: Cli): Command {
+  const flags = chainFlags()
   const command = new Command('simulate')
     .description('Show what the API server would do with a manifest, step by step.')
     .argument('[paths...]', 'files or folders with what the cluster holds, - for standard input')
-    .requiredOption(
-      '-f, --filename <path>',
-      'what is submitted: a file, a folder or -; repeatable',
-      repeated,
+    .addOption(
+      repeatable(
+        '-f, --filename <path>',
+        'what is submitted: a file, a folder or -',
+      ).makeOptionMandatory(),
     )
-    .option('--with <path>', 'the same as a path argument; repeatable', repeated)
-    .option('--complete', 'the cluster holds nothing else, so assume nothing')
-    .option(
-      '--kubernetes <version>',
-      'version of the API server (default: that of the config, or 1.34)',
-    )
+    .addOption(repeatable('--with <path>', 'the same as a path argument'))
+    .addOption(flags.complete)
+    .addOption(flags.kubernetes)
     .addOption(formatOption())
     .option('--html <file>', 'also write the trace as one self-contained page')
     .option('-v, --verbose', 'print every request, step, expression and audit annotation')
@@ -37,16 +35,17 @@ export function simulateCommand(cli: Cli): Command {
 }
 
 function addRequestOptions(command: Command): void {
+  const flags = chainFlags()
   command
     .optionsGroup('The request:')
-    .option('-n, --namespace <name>', 'for objects that name none')
+    .addOption(flags.namespace)
     .option('--user <name>', 'who sends it (default: kubernetes-admin)')
-    .option('--group <name>', 'a group of that user; repeatable', repeated)
+    .addOption(flags.group)
     .option(
       '--operation <name>',
       'CREATE, UPDATE, DELETE or CONNECT (default: UPDATE if the object is stored, else CREATE)',
     )
-    .option('--old <path>', 'the stored version, updated as by kubectl apply; repeatable', repeated)
+    .addOption(flags.old)
     .option('--subresource <name>', 'of the object in -f, such as status, scale, eviction or exec')
     .option('--patch <patch>', 'patch the object in -f: JSON, YAML or the name of a file')
     .addOption(
@@ -64,42 +63,33 @@ function addRequestOptions(command: Command): void {
         .default('strict'),
     )
     .option('--timeout <duration>', "the client's limit for each object of -f, such as 10s")
-    .option('--no-controllers', 'do not follow a workload down to its Pod')
+    .addOption(flags.controllers)
 }
 
 function addAnswerOptions(command: Command): void {
+  const flags = chainFlags()
   command
     .optionsGroup("Countersign's webhooks:")
-    .option('--config <file>', "the config (default: the project's, if there is one)")
-    .option('--cluster <name>', 'as the config names it (default: the first)')
-    .addOption(
-      new Option('--no-project', 'use the given files alone').conflicts([
-        'config',
-        'cluster',
-        'bundles',
-      ]),
-    )
+    .addOption(flags.config)
+    .addOption(flags.cluster)
+    .addOption(flags.project.conflicts('bundles'))
     .addOption(
       new Option(
         '--bundles <folder>',
         'run the functions that countersign build wrote there',
       ).conflicts(['config', 'offline']),
     )
-    .option(
-      '--registry <folder>',
-      'OCI layouts in place of registries: <folder>/<host>/<repository>',
-    )
+    .addOption(flags.registry)
     .optionsGroup('Other webhooks:')
-    .option(
-      '--answer <name=answer>',
-      'allow, deny[:message], timeout, down, garbage, delay:3s or http:503; the name * stands for all the others; repeatable',
-      repeated,
+    .addOption(
+      repeatable(
+        '--answer <name=answer>',
+        'allow, deny[:message], timeout, down, garbage, delay:3s or http:503; the name * stands for all the others',
+      ),
     )
     .option('--answers <file>', 'scripted or recorded answers, by webhook name')
-    .option(
-      '--service <ns/name=url>',
-      'call this Service at a URL, such as a port-forward; repeatable',
-      repeated,
+    .addOption(
+      repeatable('--service <ns/name=url>', 'call this Service at a URL, such as a port-forward'),
     )
     .option('--ca <file>', "PEM CA certificates for --service (default: the webhook's caBundle)")
     .addOption(

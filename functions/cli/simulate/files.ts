@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { fileReason } from '#functions/disk/file-reason.ts'
@@ -6,9 +5,9 @@ import type { TextFile } from '#functions/disk/read.ts'
 import { stringAt } from '#shared/chain/fields.ts'
 import { readObjects } from '#shared/chain/input/objects.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
-import { MAX_INPUT_BYTES } from '#shared/limits/inputs.ts'
+import { badInput, refuseFaults } from '../common/faults.ts'
+import { readInput, refuseStdinTwice } from '../common/input.ts'
 import type { Io } from '../common/io.ts'
-import { badInput, refuseFaults } from './faults.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
 
@@ -21,11 +20,7 @@ export async function readGiven(
   notes: Set<string>,
 ): Promise<GivenObjects> {
   const { filename, old = [], with: held = [], answers, patch, body } = options
-  if (
-    [...filename, ...old, ...held, answers, patch, body].filter((each) => each === '-').length > 1
-  ) {
-    throw badInput('standard input can be read only once')
-  }
+  refuseStdinTwice([...filename, ...old, ...held, answers, patch, body])
   const reader = new ObjectReader(io, [...filename, ...old, ...held, answers, options.record])
   const given = {
     manifests: await reader.read(filename),
@@ -126,32 +121,4 @@ async function filesBelow(folder: string): Promise<string[]> {
     else if (/\.(ya?ml|json)$/i.test(file) && !entry.isFIFO()) files.push([file])
   }
   return files.flat()
-}
-
-/** The text of a file, a pipe or, for `-`, standard input. Throws `CONFIG_INVALID`. */
-export async function readInput(io: Io, name: string): Promise<TextFile> {
-  const file = name === '-' ? 'STDIN' : name
-  try {
-    const bytes = await boundedBytes(name === '-' ? io.input : createReadStream(name))
-    return { file, text: new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes) }
-  } catch (thrown) {
-    throw badInput(`cannot read ${file}: ${fileReason(thrown)}`)
-  }
-}
-
-async function boundedBytes(stream: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = []
-  let size = 0
-  for await (const chunk of stream) {
-    size += chunk.length
-    if (size > MAX_INPUT_BYTES) throw new RangeError(`it has more than ${MAX_INPUT_BYTES} bytes`)
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
-}
-
-/** Windows PowerShell redirects to UTF-16. Without a byte order mark, a zero byte gives it away. */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xfe || first === 0) return 'utf-16be'
-  return first === 0xff || second === 0 ? 'utf-16le' : 'utf-8'
 }

@@ -4,9 +4,10 @@ import { readInputDocuments } from '#shared/chain/input/documents.ts'
 import type { SimulationInput } from '#shared/chain/input/options.ts'
 import { userNamed } from '#shared/chain/input/user.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
+import { badInput, refuseFaults } from '../common/faults.ts'
+import { operationOf } from '../common/flags.ts'
+import { readInput } from '../common/input.ts'
 import type { Io } from '../common/io.ts'
-import { badInput, refuseFaults } from './faults.ts'
-import { readInput } from './files.ts'
 import type { SimulateOptions } from './options.ts'
 
 const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
@@ -17,7 +18,7 @@ export async function requestSettings(
   io: Io,
   options: SimulateOptions,
 ): Promise<Omit<SimulationInput, 'manifests' | 'cluster'>> {
-  const operation = operationOf(options)
+  const operation = operationOf(options.operation, OPERATIONS)
   const contradiction = contradictionIn(options, operation)
   if (contradiction !== undefined) throw badInput(contradiction)
   const patch = await valueGiven(io, '--patch', options.patch)
@@ -40,12 +41,6 @@ export async function requestSettings(
     fieldValidation: FIELD_VALIDATION[options.validate],
     timeoutMs: timeoutOf(options),
   }
-}
-
-function operationOf({ operation }: SimulateOptions): Operation | undefined {
-  const found = OPERATIONS.find((each) => each === operation?.toUpperCase())
-  if (operation === undefined || found !== undefined) return found
-  throw badInput(`--operation ${operation}: expected one of ${OPERATIONS.join(', ')}`)
 }
 
 function contradictionIn(

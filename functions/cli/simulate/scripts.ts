@@ -1,9 +1,9 @@
 import type { ScriptedAnswer } from '#shared/chain/answers/scripted.ts'
 import { readAnswers, SHORTHANDS, shorthandAnswer } from '#shared/chain/input/answers.ts'
 import { MAX_LISTED_FAULTS } from '#shared/limits/review.ts'
+import { badInput, refuseFaults, suggestion } from '../common/faults.ts'
+import { readInput } from '../common/input.ts'
 import type { Io } from '../common/io.ts'
-import { badInput, refuseFaults, suggestion } from './faults.ts'
-import { readInput } from './files.ts'
 import type { GivenHook } from './hooks.ts'
 import type { SimulateOptions } from './options.ts'
 

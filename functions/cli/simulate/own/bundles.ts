@@ -14,9 +14,9 @@ import type { App } from '#functions/door/app.ts'
 import type { LambdaHandler } from '#functions/entries/lambda/handler.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { badInput } from '../../common/faults.ts'
 import { functionUrl } from '../../demo/function-url.ts'
 import { lendProcess } from '../../demo/lambda-process.ts'
-import { badInput } from '../faults.ts'
 
 /** The app of each phase. */
 export type PhaseApps = Record<Phase, App> & { close(): void }

@@ -7,7 +7,7 @@ import { stringifyJson } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { badInput, refuseFaults } from '../faults.ts'
+import { badInput, refuseFaults } from '../../common/faults.ts'
 import type { GivenObjects } from '../files.ts'
 import { placeText } from '../text/sheet.ts'
 

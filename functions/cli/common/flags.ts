@@ -1,0 +1,45 @@
+import { Option } from 'commander'
+import type { Operation } from '#shared/admission/types.ts'
+import { badInput } from './faults.ts'
+
+/** An option that can be given many times. Its value is the list of all of them. */
+export function repeatable(flags: string, description: string): Option {
+  return new Option(flags, `${description}; repeatable`).argParser(
+    (value: string, earlier: string[] = []) => [...earlier, value],
+  )
+}
+
+/** The options that mean the same to every command that runs the admission chain. */
+export function chainFlags() {
+  return {
+    complete: new Option('--complete', 'the cluster holds nothing else, so assume nothing'),
+    kubernetes: new Option(
+      '--kubernetes <version>',
+      'version of the API server (default: that of the config, or 1.34)',
+    ),
+    namespace: new Option('-n, --namespace <name>', 'for objects that name none'),
+    group: repeatable('--group <name>', 'a group of that user'),
+    old: repeatable('--old <path>', 'the stored version, updated as by kubectl apply'),
+    controllers: new Option('--no-controllers', 'do not follow a workload down to its Pod'),
+    config: new Option('--config <file>', "the config (default: the project's, if there is one)"),
+    cluster: new Option('--cluster <name>', 'as the config names it (default: the first)'),
+    project: new Option('--no-project', 'use the given files alone').conflicts([
+      'config',
+      'cluster',
+    ]),
+    registry: new Option(
+      '--registry <folder>',
+      'OCI layouts in place of registries: <folder>/<host>/<repository>',
+    ),
+  }
+}
+
+/** The value of `--operation`, in any case. Throws `CONFIG_INVALID` unless it is one of `allowed`. */
+export function operationOf<T extends Operation>(
+  typed: string | undefined,
+  allowed: readonly T[],
+): T | undefined {
+  const found = allowed.find((each) => each === typed?.toUpperCase())
+  if (typed === undefined || found !== undefined) return found
+  throw badInput(`--operation ${typed}: expected one of ${allowed.join(', ')}`)
+}
