@@ -1,4 +1,5 @@
 import type { ScriptedAnswer } from '#shared/chain/answers/scripted.ts'
+import { mapScalars } from '#shared/chain/display/data.ts'
 import { objectsAt, stringAt, withFields } from '#shared/chain/fields.ts'
 import { LAST_APPLIED } from '#shared/chain/merge/last-applied.ts'
 import { parseLeniently } from '#shared/chain/webhooks/go-json.ts'
@@ -9,7 +10,6 @@ import {
   type JsonValue,
   stringifyJson,
 } from '#shared/json.ts'
-import { mapScalars } from './data.ts'
 
 export const HIDDEN = '(hidden)'
 

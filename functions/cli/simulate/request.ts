@@ -1,6 +1,7 @@
 import { parseDuration } from '#functions/door/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { readInputDocuments } from '#shared/chain/input/documents.ts'
+import { contradictionIn, FIELD_VALIDATION } from '#shared/chain/input/flags.ts'
 import type { SimulationInput } from '#shared/chain/input/options.ts'
 import { userNamed } from '#shared/chain/input/user.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
@@ -11,7 +12,6 @@ import type { Io } from '../common/io.ts'
 import type { SimulateOptions } from './options.ts'
 
 const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
-const FIELD_VALIDATION = { strict: 'Strict', warn: 'Warn', ignore: 'Ignore' } as const
 
 /** How the manifests are to be sent. Throws `CONFIG_INVALID` for options that contradict each other. */
 export async function requestSettings(
@@ -21,6 +21,7 @@ export async function requestSettings(
   const operation = operationOf(options.operation, OPERATIONS)
   const contradiction = contradictionIn(options, operation)
   if (contradiction !== undefined) throw badInput(contradiction)
+  if (options.ca && !options.service) throw badInput('--ca needs --service')
   const patch = await valueGiven(io, '--patch', options.patch)
   const body = await valueGiven(io, '--body', options.body)
   if (body !== undefined && !isJsonObject(body)) throw badInput('--body: expected a map')
@@ -41,22 +42,6 @@ export async function requestSettings(
     fieldValidation: FIELD_VALIDATION[options.validate],
     timeoutMs: timeoutOf(options),
   }
-}
-
-function contradictionIn(
-  { patch, patchType, old, all, subresource, ca, service }: SimulateOptions,
-  named: Operation | undefined,
-): string | undefined {
-  const operation = named ?? (all ? 'DELETE' : 'UPDATE')
-  const rules: [isBroken: unknown, message: string][] = [
-    [(patch || patchType) && operation !== 'UPDATE', `a patch is an UPDATE, not a ${operation}`],
-    [!patch && patchType && patchType !== 'apply', `--patch-type ${patchType} needs --patch`],
-    [all && (operation !== 'DELETE' || subresource), '--all is for a DELETE without a subresource'],
-    [old && operation === 'CREATE' && !subresource, 'a CREATE has no --old object'],
-    [operation === 'CONNECT' && !subresource, 'a CONNECT needs a --subresource, such as exec'],
-    [ca && !service, '--ca needs --service'],
-  ]
-  return rules.find(([isBroken]) => isBroken)?.[1]
 }
 
 /** Like kubectl, takes a bare number for seconds and 0 for no limit. */

@@ -36,5 +36,5 @@ export interface SimulationInput {
   /** False leaves out the requests of a workload's controllers. */
   hasControllers?: boolean | undefined
   /** Told before each request what the cluster holds, for webhooks that look things up. */
-  onRequest?: ((cluster: ClusterState) => void) | undefined
+  onRequest?: ((cluster: ClusterState) => void | Promise<void>) | undefined
 }

@@ -93,7 +93,7 @@ class Submission {
 
   async #play(request: ChainRequest): Promise<Simulation> {
     const { state } = this.#cluster
-    this.#input.onRequest?.(state)
+    await this.#input.onRequest?.(state)
     return {
       title: titleOf(request, state),
       request,

@@ -29,7 +29,8 @@ export async function evaluateState(
   const unreadable = [manifests, old, request, given, answers].flatMap(({ faults }) => faults)
   if (unreadable.length > 0) return { simulations: [], faults: unreadable, notes: [] }
 
-  const images = await loadImagePolicies(state.cluster ?? '', given.objects, request.options)
+  const files = [{ name: 'cluster', text: state.cluster ?? '' }]
+  const images = await loadImagePolicies(files, given.objects, request.options)
   if (images.faults.length > 0) return { simulations: [], faults: images.faults, notes: [] }
 
   const scripted = scriptedAnswerer(answers.scripts, unscripted)

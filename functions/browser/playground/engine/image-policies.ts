@@ -18,15 +18,15 @@ interface ImagePolicies {
   notes: InputFault[]
 }
 
-/** Compiles the image policies among the `objects` of a text, as `countersign webhooks` does. */
+/** Compiles the image policies among the `objects` of some files, as `countersign webhooks` does. */
 export async function loadImagePolicies(
-  text: string,
+  files: readonly { name: string; text: string }[],
   objects: readonly InputObject[],
   { minor = TYPES_MINOR, namespace = 'default' }: Pick<SimulationInput, 'minor' | 'namespace'>,
 ): Promise<ImagePolicies> {
   if (!objects.some(isImagePolicy)) return { policies: [], cluster: objects, faults: [], notes: [] }
   const options = { ...STAND_IN_SETTINGS, ignoreOtherKinds: true, defaultNamespace: namespace }
-  const { policies, faults, warnings } = await loadPolicies([{ name: 'cluster', text }], options)
+  const { policies, faults, warnings } = await loadPolicies(files, options)
   const generated = await generateWebhooks(policies, {
     target: { kind: 'url', base: BASE_URL },
     minor,

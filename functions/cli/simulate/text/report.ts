@@ -1,7 +1,7 @@
+import { overallVerdict } from '#shared/chain/display/data.ts'
 import { mostTelling } from '#shared/chain/display/focus.ts'
 import type { Simulation } from '#shared/chain/types.ts'
 import { count } from '../../common/output.ts'
-import { overallVerdict } from '../data.ts'
 import { writeObject } from './object.ts'
 import { actorOf, writeRefusal } from './refusal.ts'
 import { placeText, Sheet, type SheetOptions, type Tone } from './sheet.ts'

@@ -1,0 +1,44 @@
+import { JsonDouble } from '../../json.ts'
+import type { TraceStep } from '../trace.ts'
+import type { ChainResult, Simulation } from '../types.ts'
+
+/** The worst verdict of all requests. */
+export function overallVerdict(simulations: readonly Simulation[]): ChainResult['verdict'] {
+  const verdicts = simulations.map(({ result }) => result.verdict)
+  return (['refused', 'undecided'] as const).find((each) => verdicts.includes(each)) ?? 'admitted'
+}
+
+/** What `--output json` and `--output yaml` print. */
+export function simulationData(simulations: readonly Simulation[], notes: readonly string[]) {
+  const requests = simulations.map(({ title, owner, request, result }) => {
+    const { operation, resource, subresource, namespace, user, dryRun } = request
+    return {
+      title,
+      owner,
+      operation,
+      resource,
+      subresource,
+      namespace,
+      user,
+      dryRun,
+      ...result,
+      steps: result.steps.map(stepData),
+    }
+  })
+  return { verdict: overallVerdict(simulations), requests, notes }
+}
+
+function stepData({ call, ...step }: TraceStep) {
+  if (call === undefined) return step
+  const { exchanges, ...settings } = call
+  return { ...step, ...settings, answeredBy: exchanges.at(-1)?.reply.by }
+}
+
+/** A copy of plain data with each scalar replaced. Undefined members are left out. */
+export function mapScalars(value: unknown, replace: (scalar: unknown) => unknown): unknown {
+  if (typeof value !== 'object' || value === null || value instanceof JsonDouble)
+    return replace(value)
+  if (Array.isArray(value)) return value.map((item) => mapScalars(item, replace))
+  const members = Object.entries(value).filter(([, member]) => member !== undefined)
+  return Object.fromEntries(members.map(([key, member]) => [key, mapScalars(member, replace)]))
+}
