@@ -1,7 +1,7 @@
 import type { UserInfo } from '../admission/types.ts'
-import type { InputObject } from '../chain/source.ts'
+import type { InputFault, InputObject } from '../chain/source.ts'
 import type { JsonObject } from '../json.ts'
-import type { FieldSteps, ScanRegion } from './report.ts'
+import type { FieldSteps, ScanNotice, ScanRegion } from './report.ts'
 
 /** YAML or JSON, with any line ends and with or without a byte order mark. */
 export interface ScanFile {
@@ -54,4 +54,7 @@ export interface ScanInput {
   baseline?: ScanFile | undefined
   isStrict?: boolean | undefined
   failsOnWarnings?: boolean | undefined
+  /** What the caller met while gathering the input. The report counts them as its own. */
+  faults?: readonly InputFault[] | undefined
+  notices?: readonly ScanNotice[] | undefined
 }
