@@ -110,6 +110,9 @@ export interface ScanNotice extends InputFault {
 export interface ScanReport {
   /** 0: passed. 1: findings. 2: bad input, or nothing failed but something is unknown. */
   exitCode: 0 | 1 | 2
+  /** As in the input. They explain an exit code of 1 without a failure. */
+  isStrict?: boolean | undefined
+  failsOnWarnings?: boolean | undefined
   /** The names of the files that were scanned. */
   files: readonly string[]
   /** In the order of the input. */
