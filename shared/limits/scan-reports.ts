@@ -1,0 +1,17 @@
+/** One chunk of a report, characters: few writes, and little to hold at a time. */
+export const REPORT_CHUNK_CHARS = 32_768
+
+/** One message or name, characters: a message can quote a whole object. */
+export const MAX_REPORTED_CHARS = 2000
+
+/** The marked part of an excerpt, and what precedes it, characters each: JSON may be one line. */
+export const MAX_EXCERPT_CHARS = 100
+
+/** Enclosing keys above an excerpt: enough to reach a container's name from its securityContext. */
+export const MAX_EXCERPT_PARENTS = 2
+
+/** Lines searched for those keys: keeps a long list of faulty items linear. */
+export const MAX_PARENT_DISTANCE = 100
+
+/** Places, fields, notices or causes in a folded list: the rest would push the verdict off the screen. */
+export const MAX_FOLDED_ITEMS = 5

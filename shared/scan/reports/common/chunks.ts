@@ -1,0 +1,24 @@
+import { REPORT_CHUNK_CHARS } from '../../../limits/scan-reports.ts'
+import { jsonText, withoutCommands } from './escape.ts'
+
+/** Ends each piece with a line break, and joins the pieces to chunks that are safe in a CI log. */
+export function* chunked(pieces: Iterable<string>, guard = withoutCommands): Generator<string> {
+  let chunk = ''
+  for (const piece of pieces) {
+    chunk += `${piece}\n`
+    if (chunk.length < REPORT_CHUNK_CHARS) continue
+    yield guard(chunk)
+    chunk = ''
+  }
+  if (chunk !== '') yield guard(chunk)
+}
+
+/** The inside of a JSON array, one item to a line. */
+export function* jsonItems(items: Iterable<unknown>, indent = ''): Generator<string> {
+  let previous: string | undefined
+  for (const item of items) {
+    if (previous !== undefined) yield `${previous},`
+    previous = indent + jsonText(item)
+  }
+  if (previous !== undefined) yield previous
+}

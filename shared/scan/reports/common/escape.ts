@@ -1,0 +1,39 @@
+import { MAX_REPORTED_CHARS } from '../../../limits/scan-reports.ts'
+
+/** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */
+const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029\ufeff\ufffe\uffff]/gu
+const NOT_ASCII = /[^ -~]/
+
+/** Text from the input as one line of bounded length, with control characters spelled out. */
+export function printable(text: string, maxChars = MAX_REPORTED_CHARS): string {
+  const short = shortened(text, maxChars)
+  if (!NOT_ASCII.test(short)) return short
+  return short.replaceAll(/[\t\r\n][\t\r\n ]*/g, ' ').replaceAll(UNPRINTABLE, spelled)
+}
+
+/** Cuts out the middle: a message that quotes a long value says what is wrong at its end. */
+function shortened(text: string, maxChars: number): string {
+  if (text.length <= maxChars) return text
+  const half = Math.floor((maxChars - 1) / 2)
+  const start = text.slice(0, half).replace(/\p{Cs}$/u, '')
+  return `${start}…${text.slice(-half).replace(/^\p{Cs}/u, '')}`
+}
+
+/** JSON on one line that is safe to print, and reads back as the same value. */
+export function jsonText(value: unknown): string {
+  const text = JSON.stringify(value)
+  return NOT_ASCII.test(text) ? text.replaceAll(UNPRINTABLE, spelled) : text
+}
+
+function spelled(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+}
+
+/**
+ * CI runners obey a log line that starts with `::`, even after blanks, or has `##[` or `##vso[`
+ * anywhere. The escapes do not change the value of a JSON or double-quoted YAML string.
+ */
+export function withoutCommands(lines: string): string {
+  const text = lines.includes('::') ? lines.replaceAll(/^([^\S\n]*)::/gm, '$1\\u003a:') : lines
+  return text.includes('##') ? text.replaceAll(/##(?=(vso)?\[)/gi, '#\\u0023') : text
+}

@@ -1,0 +1,116 @@
+import {
+  MAX_EXCERPT_CHARS,
+  MAX_EXCERPT_PARENTS,
+  MAX_PARENT_DISTANCE,
+} from '../../../limits/scan-reports.ts'
+import type { ScanFile } from '../../input.ts'
+import type { ScanFinding, ScannedObject } from '../../report.ts'
+import { printable } from './escape.ts'
+import type { NonEmpty } from './groups.ts'
+import { isConfidential } from './secrets.ts'
+
+/**
+ * A line around a finding's region, ready to print. Besides the region it has only keys and the
+ * names of list items, since any neighbouring value or comment could be a credential.
+ */
+export interface SourceExcerpt {
+  parents: { line: number; text: string }[]
+  line: number
+  before: string
+  marked: string
+  after: string
+}
+
+const HIDDEN = '<hidden>'
+const ONLY_KEYS = /^[\s{[-]*("?\w[\w./-]*"?:[\s{[]+)*$/
+const ONLY_PUNCTUATION = /^[\s:,{}[\]|>+-]*/
+const KEY = /^(?:"([^"]*)"\s*:\s*|'([^']*)'\s*:\s*|([\w./-]+)\s*:(?:\s+|$))/
+const PARENT = /^\s*(?:(?:- +)?"?\w[\w./-]*"?:(?: *[{[])?|- +name: ["']?[\w.-]+["']?)(?=\s*$|\s+#)/
+
+/** Cuts excerpts from files. It keeps the lines of one file, so it is best asked file by file. */
+export class Excerpts {
+  readonly #texts = new Map<string, string>()
+  #file: string | undefined
+  #lines: readonly string[] = []
+
+  constructor(files: readonly ScanFile[]) {
+    // Of two files with one name, the wrong one could show anything.
+    for (const { name, text } of files)
+      this.#texts.set(name, (this.#texts.get(name) ?? text) === text ? text : '')
+  }
+
+  /** For all findings of an object at one place. Undefined if the files do not have that place. */
+  of(object: ScannedObject, findings: NonEmpty<ScanFinding>): SourceExcerpt | undefined {
+    const { file, line, column, endColumn } = findings[0].place
+    const lines = this.#linesOf(file)
+    const text = lines[line - 1] ?? ''
+    const region = text.slice(column - 1, endColumn - 1)
+    if (region === '') return undefined
+    const lead = text.slice(0, column - 1)
+    const rest = text.slice(endColumn - 1, endColumn + MAX_EXCERPT_CHARS)
+    const isWhole = lead.length <= MAX_EXCERPT_CHARS && ONLY_KEYS.test(lead)
+    const isKeyAlone = rest.startsWith(':')
+    return {
+      parents: isWhole ? parentsOf(lines, line) : [],
+      line,
+      before: isWhole ? spaced(lead) : '… ',
+      marked: printable(isKeyAlone ? region : masked(region, object, findings), MAX_EXCERPT_CHARS),
+      after: punctuationOf(rest),
+    }
+  }
+
+  #linesOf(file: string): readonly string[] {
+    if (file !== this.#file) {
+      const text = (this.#texts.get(file) ?? '').replace(/^\ufeff/, '')
+      this.#lines = text.split(text.includes('\r') ? /\r\n?|\n/ : '\n')
+      this.#file = file
+    }
+    return this.#lines
+  }
+}
+
+function masked(region: string, object: ScannedObject, findings: readonly ScanFinding[]): string {
+  const match = KEY.exec(region)
+  const lead = match?.[0] ?? ''
+  const key = match?.[1] ?? match?.[2] ?? match?.[3] ?? ''
+  const value = region.slice(lead.length)
+  if (/^[{}[\]-]{0,2}$/.test(value)) return region
+  // A collection in flow style holds fields that no finding is about.
+  if (/^[{[]/.test(value)) return `${lead}${value[0]} …`
+  return isConfidential({ key, value }, object, findings) ? lead + HIDDEN : region
+}
+
+function punctuationOf(rest: string): string {
+  const kept = ONLY_PUNCTUATION.exec(rest)?.[0] ?? ''
+  const isCut = kept.length < rest.length && rest[kept.length] !== '#'
+  return spaced(kept.trimEnd()) + (isCut ? ' …' : '')
+}
+
+/** The nearest lines that enclose this one, by their indentation. */
+function parentsOf(lines: readonly string[], line: number): SourceExcerpt['parents'] {
+  const parents: SourceExcerpt['parents'] = []
+  const first = Math.max(1, line - MAX_PARENT_DISTANCE)
+  let depth = depthOf(lines[line - 1] ?? '')
+  for (let at = line - 1; at >= first && depth > 0 && parents.length < MAX_EXCERPT_PARENTS; at--) {
+    const text = lines[at - 1] ?? ''
+    const own = depthOf(text)
+    if (own >= depth) continue
+    if (text.startsWith('---')) break
+    depth = own
+    const key = text.length <= MAX_EXCERPT_CHARS && PARENT.exec(text)?.[0]
+    if (key) parents.unshift({ line: at, text: spaced(key) })
+  }
+  return parents
+}
+
+/** A list may be indented no further than its key, so a dash counts as half a step. */
+function depthOf(text: string): number {
+  const indent = text.search(/\S/)
+  if (indent < 0 || text[indent] === '#') return Number.POSITIVE_INFINITY
+  return text.startsWith('- ', indent) ? indent + 0.5 : indent
+}
+
+/** With tabs, the marks would not line up. */
+function spaced(text: string): string {
+  return text.replace(/[^\S ]/g, '  ')
+}

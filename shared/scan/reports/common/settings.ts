@@ -1,0 +1,15 @@
+import type { ScanFile } from '../../input.ts'
+
+export interface ReportSettings {
+  /** The scanned files, for excerpts. */
+  files: readonly ScanFile[]
+  /** Countersign's own. */
+  version: string
+  /** Epoch milliseconds. */
+  now: number
+  hasColor?: boolean | undefined
+  /** The terminal's width. Without it, messages are not wrapped. */
+  columns?: number | undefined
+  /** Applies to text only. */
+  detail?: 'quiet' | 'normal' | 'verbose' | undefined
+}

@@ -1,0 +1,133 @@
+import { counted, numberText } from '../../../chain/display/numbers.ts'
+import {
+  API_SERVER,
+  type ScanFinding,
+  type ScanNotice,
+  type ScanReport,
+  type VerdictCounts,
+} from '../../report.ts'
+
+/** How a finding counts. */
+export type FindingStatus = ScanFinding['verdict'] | 'waived'
+
+export type ScanOutcome = 'passed' | 'nothing-judged' | 'failed' | 'incomplete'
+
+type FindingTally = Record<FindingStatus | 'fixable', number>
+
+/** What every format says about the scan as a whole. */
+export interface ScanSummary {
+  outcome: ScanOutcome
+  title: string
+  reason: string
+  /** Title, reason and exit code. */
+  sentence: string
+  /** Of the listed objects. */
+  findings: FindingTally
+  /** The policies with failures or warnings, the commonest first. */
+  causes: { policy: string; findings: number; fixable: number }[]
+}
+
+const TITLES: Readonly<Record<ScanOutcome, string>> = {
+  passed: 'Passed',
+  'nothing-judged': 'Nothing judged',
+  failed: 'Failed',
+  incomplete: 'Incomplete',
+}
+
+const VERDICTS: readonly (keyof VerdictCounts)[] = [
+  'fail',
+  'unknown',
+  'warn',
+  'waived',
+  'pass',
+  'skip',
+]
+
+export function statusOf({ waiver, verdict }: ScanFinding): FindingStatus {
+  return waiver ? 'waived' : verdict
+}
+
+/** True for a notice that fails this scan. */
+export function isFailing({ type }: ScanNotice, { isStrict }: ScanReport): boolean {
+  return isStrict === true && type !== 'assumed' && type !== 'info'
+}
+
+export function summaryOf(report: ScanReport): ScanSummary {
+  const { findings, causes } = tallyOf(report)
+  const outcome = outcomeOf(report)
+  const title = TITLES[outcome]
+  const reason = reasonOf(report, outcome, findings)
+  const sentence = `${title}: ${reason} (exit code ${report.exitCode}).`
+  return { outcome, title, reason, sentence, findings, causes }
+}
+
+function tallyOf({ objects }: ScanReport): Pick<ScanSummary, 'findings' | 'causes'> {
+  const findings = { fail: 0, warn: 0, unknown: 0, waived: 0, fixable: 0 }
+  const causes = new Map<string, ScanSummary['causes'][number]>()
+  for (const object of objects) {
+    for (const finding of object.findings) {
+      const { policy, fields, waiver, verdict } = finding
+      findings[statusOf(finding)]++
+      if (waiver || verdict === 'unknown') continue
+      const cause = causes.get(policy) ?? { policy, findings: 0, fixable: 0 }
+      if (cause.findings++ === 0) causes.set(policy, cause)
+      if (fields.length === 0 || !fields.every(({ fix }) => fix)) continue
+      cause.fixable++
+      findings.fixable++
+    }
+  }
+  return { findings, causes: [...causes.values()].sort((a, b) => b.findings - a.findings) }
+}
+
+function outcomeOf({ exitCode, counts }: ScanReport): ScanOutcome {
+  if (exitCode !== 0) return exitCode === 1 ? 'failed' : 'incomplete'
+  return counts.pass + counts.warn + counts.waived > 0 ? 'passed' : 'nothing-judged'
+}
+
+/** Everything that counts, in the order in which it decides the exit code. */
+function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTally): string {
+  const { counts, unlisted, faults, notices, failsOnWarnings } = report
+  if (outcome === 'nothing-judged') return 'no policy applies to any object'
+  const some = (number: number, noun: string, tail = '') =>
+    number > 0 && counted(number, noun) + tail
+  // An unlisted object leaves only its verdicts, and each stands for one finding or more.
+  const found = (status: FindingStatus, noun: string, tail = '') => {
+    const text = some(Math.max(findings[status], counts[status]), noun, tail)
+    return text && unlisted > 0 ? `at least ${text}` : text
+  }
+  const parts = [
+    outcome === 'passed' &&
+      (counts.waived + findings.waived > 0 ? 'no failure that counts' : 'no failures'),
+    some(faults.length, 'input error'),
+    found('fail', 'failure'),
+    found('unknown', 'undecided check'),
+    some(notices.filter((notice) => isFailing(notice, report)).length, 'notice', ' under --strict'),
+    found('warn', 'warning', failsOnWarnings ? ' under --fail-on-warn' : ''),
+    found('waived', 'waived finding'),
+  ]
+  return parts.filter(Boolean).join(', ') || 'see the notices'
+}
+
+/** `3 objects in 2 files against 4 policies`. */
+export function scopeText({ objects, unlisted, files, policies }: ScanReport): string {
+  const applied = policies.filter(({ name }) => name !== API_SERVER).length
+  const scanned = `${counted(objects.length + unlisted, 'object')} in ${counted(files.length, 'file')}`
+  return `${scanned} against ${counted(applied, 'policy', 'policies')}`
+}
+
+/** `2 fail, 10 pass`. */
+export function countsText(counts: VerdictCounts): string {
+  const given = VERDICTS.filter((verdict) => counts[verdict] > 0)
+  return given.map((verdict) => `${numberText(counts[verdict])} ${verdict}`).join(', ') || 'none'
+}
+
+/** The sentences that go with the verdict. */
+export function figuresOf(report: ScanReport, { findings }: ScanSummary): string[] {
+  const { counts, unlisted } = report
+  return [
+    `Scanned ${scopeText(report)}.`,
+    `Verdicts, one per object and policy: ${countsText(counts)}.`,
+    unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
+    findings.fixable > 0 && `${counted(findings.fixable, 'finding')} can be fixed with --fix.`,
+  ].filter((sentence) => sentence !== false)
+}

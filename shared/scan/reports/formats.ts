@@ -1,0 +1,24 @@
+import type { ScanReport } from '../report.ts'
+import type { ReportSettings } from './common/settings.ts'
+
+export type { ReportSettings }
+
+export const REPORT_FORMATS = ['text', 'json'] as const
+
+export type ReportFormat = (typeof REPORT_FORMATS)[number]
+
+type Renderer = (report: ScanReport, settings: ReportSettings) => Iterable<string>
+
+const RENDERERS: Readonly<Record<ReportFormat, () => Promise<Renderer>>> = {
+  text: async () => (await import('./text/report.ts')).textReport,
+  json: async () => (await import('./json.ts')).jsonReport,
+}
+
+/** The report in chunks of whole lines, which are made as they are read, and can be read once. */
+export async function renderReport(
+  format: ReportFormat,
+  report: ScanReport,
+  settings: ReportSettings,
+): Promise<Iterable<string>> {
+  return (await RENDERERS[format]())(report, settings)
+}

@@ -1,0 +1,51 @@
+import { fieldText } from '../names.ts'
+import type { ScanFinding, ScanReport } from '../report.ts'
+import { chunked, jsonItems } from './common/chunks.ts'
+import { jsonText } from './common/escape.ts'
+import type { ReportSettings } from './common/settings.ts'
+import { summaryOf } from './common/summary.ts'
+
+/** Goes up when a member is removed or changes its meaning. */
+const SCHEMA_VERSION = 1
+
+/** The whole report with its summary, one object to a line. */
+export function jsonReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
+  return chunked(linesOf(report, settings))
+}
+
+function* linesOf(report: ScanReport, { version, now }: ReportSettings): Generator<string> {
+  const { outcome, sentence, findings } = summaryOf(report)
+  const head = {
+    schemaVersion: SCHEMA_VERSION,
+    tool: { name: 'countersign', version },
+    time: new Date(now).toISOString(),
+    exitCode: report.exitCode,
+    summary: { outcome, text: sentence, findings },
+    counts: report.counts,
+    unlisted: report.unlisted,
+  }
+  yield '{'
+  for (const [name, value] of Object.entries(head)) yield `  "${name}": ${jsonText(value)},`
+  for (const name of ['faults', 'notices', 'files', 'policies'] as const) {
+    yield `  "${name}": [`
+    yield* jsonItems(report[name], '    ')
+    yield '  ],'
+  }
+  yield '  "objects": ['
+  yield* jsonItems(objectsOf(report), '    ')
+  yield '  ]\n}'
+}
+
+function* objectsOf({ objects }: ScanReport): Generator<object> {
+  for (const object of objects) yield { ...object, findings: object.findings.map(withFieldTexts) }
+}
+
+function withFieldTexts(finding: ScanFinding): object {
+  const fields = finding.fields.map(({ path, place, fix }) => ({
+    field: fieldText(path),
+    path,
+    place,
+    fix,
+  }))
+  return { ...finding, fields }
+}

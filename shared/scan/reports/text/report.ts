@@ -1,0 +1,62 @@
+import { counted, numberText } from '../../../chain/display/numbers.ts'
+import type { InputFault } from '../../../chain/source.ts'
+import type { ScanReport } from '../../report.ts'
+import { chunked } from '../common/chunks.ts'
+import { printable } from '../common/escape.ts'
+import { Excerpts } from '../common/excerpt.ts'
+import { findingsOf } from '../common/groups.ts'
+import type { ReportSettings } from '../common/settings.ts'
+import { figuresOf, isFailing, type ScanOutcome, summaryOf } from '../common/summary.ts'
+import { faultText, findingLine, type PolicyTitles, policyTitles } from '../common/words.ts'
+import { fileSections } from './files.ts'
+import { MARGIN, Pen, type PenStyle } from './pen.ts'
+import { faultSection, noticeSection, unknownSection } from './remarks.ts'
+
+const OUTCOME_STYLES: Readonly<Record<ScanOutcome, PenStyle>> = {
+  passed: 'pass',
+  'nothing-judged': 'warn',
+  failed: 'fail',
+  incomplete: 'error',
+}
+
+/** The report for a terminal, which is read from its end: what matters most comes last. */
+export function textReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
+  return chunked(settings.detail === 'quiet' ? quietLines(report) : fullLines(report, settings))
+}
+
+function* fullLines(report: ScanReport, settings: ReportSettings): Generator<string> {
+  const pen = new Pen(settings)
+  const titleOf = policyTitles(report)
+  yield* fileSections(report, { pen, titleOf, excerpts: new Excerpts(settings.files) })
+  yield* noticeSection(report, pen)
+  yield* unknownSection(report, pen, titleOf)
+  yield* faultSection(report, pen)
+  yield* summaryLines(report, pen, titleOf)
+}
+
+function* summaryLines(report: ScanReport, pen: Pen, titleOf: PolicyTitles): Generator<string> {
+  const summary = summaryOf(report)
+  if (summary.causes.some(({ findings }) => findings > 1)) {
+    yield `${pen.paint('bold', '== Most common causes')}\n`
+    yield* pen.folded(summary.causes, ({ policy, findings, fixable }) => {
+      const fixes = fixable > 0 ? `, ${pen.paint('pass', `${numberText(fixable)} fixable`)}` : ''
+      return `${numberText(findings).padStart(MARGIN)} ${printable(titleOf(policy))}${fixes}`
+    })
+    yield ''
+  }
+  yield* figuresOf(report, summary)
+  yield pen.paint('bold', pen.paint(OUTCOME_STYLES[summary.outcome], summary.sentence))
+}
+
+function* quietLines(report: ScanReport): Generator<string> {
+  const { faults, notices, unlisted, exitCode } = report
+  const titleOf = policyTitles(report)
+  const line = (label: string, { place, message }: InputFault) =>
+    printable(faultText({ place, message: `${label}: ${message}` }))
+  for (const found of findingsOf(report)) yield printable(findingLine(found, titleOf))
+  for (const notice of notices) if (isFailing(notice, report)) yield line('fail', notice)
+  for (const fault of faults) yield line('error', fault)
+  if (unlisted > 0 && exitCode !== 0) {
+    yield `${summaryOf(report).sentence} Not listed: ${counted(unlisted, 'object')}.`
+  }
+}
