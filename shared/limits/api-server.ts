@@ -18,6 +18,18 @@ export const MAX_CLIENT_PATCH_OPERATIONS = 10_000
  */
 export const MAX_MUTATOR_PATCH_OPERATIONS = 50_000
 
+/**
+ * JSON values in all answers of one request and in the objects that they patch: a few seconds of
+ * work, and enough for a thousand patches of a large Pod.
+ */
+export const MAX_WEBHOOK_VALUES = 600_000
+
+/** JSON text that counts as one such value, characters: about what a value takes with its key. */
+export const CHARS_PER_VALUE = 16
+
+/** Validating webhooks that are really waited for at once: all their answers are in memory. */
+export const MAX_PARALLEL_CALLS = 32
+
 /** A webhook's answer that is read as YAML, characters: the parser needs up to 1 KB for each. */
 export const MAX_YAML_REPLY_CHARS = 64 * KIB
 

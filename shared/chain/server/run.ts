@@ -8,6 +8,7 @@ import { NAMESPACES } from '../match.ts'
 import { type ServerStatus, StatusError } from '../status.ts'
 import type { StepReport, TraceStage, TraceStep } from '../trace.ts'
 import type { ChainPorts, ChainResult } from '../types.ts'
+import { HookAllowance } from '../webhooks/allowance.ts'
 import type { HookContext } from '../webhooks/hook.ts'
 import { bareNamespace, SYSTEM_NAMESPACES } from './cluster.ts'
 import { warningHeaders } from './warnings.ts'
@@ -15,6 +16,7 @@ import { warningHeaders } from './warnings.ts'
 /** The state of one request: its simulated clock, and everything that the stages report. */
 export class RequestRun implements HookContext {
   readonly cluster: ClusterState
+  readonly allowance = new HookAllowance()
   attempt = 0
   round: 0 | 1 = 0
   /** The objects as far as the request has come. */

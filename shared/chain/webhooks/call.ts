@@ -7,6 +7,7 @@ import { generatedUid } from '../generated.ts'
 import { reviewRequest } from '../review.ts'
 import { badRequest, internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
+import { ALLOWANCE_SPENT } from './allowance.ts'
 import { CallFailure } from './failure.ts'
 import type { Hook, HookContext } from './hook.ts'
 import { HookClient } from './http.ts'
@@ -34,7 +35,7 @@ export async function callHook(
 ): Promise<HookOutcome> {
   const { hook, matched, request } = invocation
   const { failurePolicy, timeoutSeconds } = hook
-  const client = new HookClient(context.answer)
+  const client = new HookClient(context.allowance.metered(context.answer))
   const ending = await ask(invocation, round, client, context).catch((thrown) =>
     failed(hook, thrown),
   )
@@ -70,6 +71,7 @@ async function ask(
     return { outcome: 'failed', reason: `sideEffects ${sideEffects} rules out a dry run`, refusal }
   }
   checkAuthority(caBundle)
+  if (context.allowance.isSpent) return { outcome: 'unknown', reason: ALLOWANCE_SPENT }
   const uid = generatedUid(context)
   const apiVersion = hook.reviewVersion
   const timeoutMs = Math.min(hook.timeoutSeconds * 1000, context.remainingMs())

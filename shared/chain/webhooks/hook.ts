@@ -7,6 +7,7 @@ import { fieldAt, nameOf, objectAt, objectsAt, stringAt, stringsAt } from '../fi
 import { criteriaOf, type MatchCriteria } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import type { StepReport } from '../trace.ts'
+import type { HookAllowance } from './allowance.ts'
 
 /** One entry of a webhook configuration, ready to be matched and called. */
 export interface Hook {
@@ -31,6 +32,7 @@ export interface Hook {
 /** What calling a webhook needs beyond other stages: someone to answer, and time. */
 export interface HookContext extends ChainContext {
   answer: Answerer
+  allowance: HookAllowance
   /** What is left of the request's time. */
   remainingMs(): number
   /** Advances the clock. Throws the 504 once the request's time is up. */

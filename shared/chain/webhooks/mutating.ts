@@ -96,6 +96,7 @@ export class MutatingWebhooks {
     let isMutated = false
     try {
       if (sent === null) throw nothingToPatch(hook)
+      this.#context.allowance.countPatch(sent, operations)
       const patched = patchedBy(operations, sent, matched.kind, catalog)
       const isDifferent = !isJsonEqual(sent, patched)
       isMutated = isDifferent || this.hasFractionalTime

@@ -1,5 +1,6 @@
+import { MAX_PARALLEL_CALLS } from '../../limits/api-server.ts'
 import type { RequestAttributes } from '../context.ts'
-import { callHook, recordResponse } from './call.ts'
+import { callHook, type HookOutcome, recordResponse } from './call.ts'
 import type { Hook, HookContext } from './hook.ts'
 import { selectHook } from './select.ts'
 
@@ -12,7 +13,12 @@ export async function runValidatingWebhooks(
   context: HookContext,
 ): Promise<void> {
   const invocations = hooks.flatMap((hook) => selectHook(hook, request, context) ?? [])
-  const outcomes = await Promise.all(invocations.map((each) => callHook(each, 0, context)))
+  const outcomes: HookOutcome[] = []
+  // In simulated time, all batches start together.
+  while (invocations.length > 0) {
+    const batch = invocations.splice(0, MAX_PARALLEL_CALLS)
+    outcomes.push(...(await Promise.all(batch.map((each) => callHook(each, 0, context)))))
+  }
   // Unlike the index of a mutating webhook, this one counts only those that match.
   for (const [index, { hook, step }] of outcomes.entries()) {
     context.report(step)

@@ -1,0 +1,45 @@
+import type { JsonObject, JsonValue } from '../../json.ts'
+import { CHARS_PER_VALUE, MAX_WEBHOOK_VALUES } from '../../limits/api-server.ts'
+import { MAX_PATCH_COPY_BYTES } from '../../limits/review.ts'
+import type { Answerer } from '../answerer.ts'
+
+export const ALLOWANCE_SPENT =
+  'the answers and patches before it are all that one request can simulate'
+
+/**
+ * Bounds the work that the webhooks of one request cause. Time bounds it in the API server, but a
+ * scripted answer takes none. Once it is spent, webhooks count as not asked.
+ */
+export class HookAllowance {
+  #values = MAX_WEBHOOK_VALUES
+
+  get isSpent(): boolean {
+    return this.#values < 0
+  }
+
+  /** Counts each answer, and drops those that arrive after the allowance is spent. */
+  metered(answer: Answerer): Answerer {
+    return async (call) => {
+      const reply = await answer(call)
+      if (this.isSpent) return { by: 'nobody', type: 'unknown', reason: ALLOWANCE_SPENT }
+      if (reply.type === 'response') this.#values -= reply.body.length / CHARS_PER_VALUE
+      return reply
+    }
+  }
+
+  /** However short a patch is, the whole object is decoded again, and each copy may double it. */
+  countPatch(object: JsonObject, operations: readonly JsonObject[]): void {
+    const size = sizeOf(object)
+    const copies = operations.filter(({ op }) => op === 'copy').length
+    this.#values -= Math.min(size * 2 ** copies, size + MAX_PATCH_COPY_BYTES / CHARS_PER_VALUE)
+  }
+}
+
+/** The characters of a string are copied in bulk, so this many take as long as one value. */
+const STRING_CHARS_PER_VALUE = 128
+
+function sizeOf(value: JsonValue): number {
+  if (typeof value === 'string') return 1 + value.length / STRING_CHARS_PER_VALUE
+  if (typeof value !== 'object' || value === null) return 1
+  return Object.values(value).reduce((sum: number, each) => sum + sizeOf(each), 1)
+}
