@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { writeWhole } from '#functions/disk/write.ts'
 import type { Answerer } from '#shared/chain/answerer.ts'
 import { type ScriptedAnswer, scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
@@ -58,7 +59,8 @@ async function play(session: SimulateSession): ReturnType<typeof simulate> {
     notes.add(
       'no project and no cluster objects were given, so only the API server itself had a say',
     )
-  const onRequest = (state: ClusterState) => {
+  const onRequest = async (state: ClusterState) => {
+    if (await isInterrupted(io.signal)) throw badInput('interrupted')
     network.use(state)
     own?.lookups.use(state)
   }
@@ -93,7 +95,14 @@ function answererOf(
 }
 
 function untilAborted(answer: Answerer, signal: AbortSignal): Answerer {
-  return async (call) => (signal.aborted ? { by: 'nobody', type: 'timeout' } : answer(call))
+  return async (call) =>
+    (await isInterrupted(signal)) ? { by: 'nobody', type: 'timeout' } : answer(call)
+}
+
+/** A signal is heard only between turns of the event loop, and the chain itself never waits. */
+async function isInterrupted(signal: AbortSignal): Promise<boolean> {
+  await nextTurn()
+  return signal.aborted
 }
 
 async function report(simulations: readonly Simulation[], session: SimulateSession): Promise<void> {
