@@ -6,6 +6,7 @@ import type { Simulation } from '#shared/chain/types.ts'
 import { parseLeniently } from '#shared/chain/webhooks/go-json.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { yamlText } from './data.ts'
+import { RECORDING_HEADER } from './paths.ts'
 import type { Secrecy } from './secrecy.ts'
 
 type Answered = Extract<HookReply, { type: 'response' }>
@@ -32,7 +33,7 @@ export function recordingOf(simulations: readonly Simulation[], secrecy: Secrecy
       scripts.set(call.webhook, script)
     }
   }
-  return `# Replay with: countersign simulate --answers\n${yamlText(Object.fromEntries(scripts))}`
+  return RECORDING_HEADER + yamlText(Object.fromEntries(scripts))
 }
 
 function answerOf(call: HookCall, reply: Exclude<HookReply, { type: 'unknown' }>): ScriptedAnswer {

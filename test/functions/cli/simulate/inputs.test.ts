@@ -29,11 +29,14 @@ describe('inputs', () => {
       'pod.yaml': [POD],
       'a/b/rule.yml': boundPolicy('pods', 'false'),
       'values.yaml': 'replicas: 1',
+      'dump.txt': utf16(`\ufeff${yamlOf(...HOOKS)}`),
+      'notes.txt': 'nothing',
       '.git/x.yaml': 'kind: [',
     }
     const { said } = await scratch(files).simulate('-f @pod.yaml --with @')
     expect(said).toContain('Refused: CREATE Pod default/web, by ValidatingAdmissionPolicy rule')
     expect(said).toContain('not manifests: values.yaml')
+    expect(said).toContain('read from a folder: dump.txt Refused')
   })
 
   test.each([
