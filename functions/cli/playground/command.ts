@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import { Command } from 'commander'
 import { writeWhole } from '../../disk/write.ts'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
-import type { PlaygroundFiles } from './playground-page.ts'
+import { type PlaygroundFiles, readPanes } from './files.ts'
 
 type Options = PlaygroundFiles & { out: string }
 
@@ -12,24 +12,26 @@ export function playgroundCommand(cli: Cli): Command {
   return new Command('playground')
     .description('Write a page that runs the admission chain in a browser, as you type.')
     .option('--out <file>', 'the page to write', 'countersign-playground.html')
-    .option('-f, --filename <file...>', 'start with these manifests')
-    .option('--with <file...>', 'start with these policies, webhook configurations and the like')
-    .option('--old <file...>', 'start with these stored objects')
+    .option('-f, --filename <path...>', 'start with these manifests')
+    .option('--with <path...>', 'start with these policies, webhook configurations and the like')
+    .option('--old <path...>', 'start with these stored objects')
     .option('--answers <file...>', 'start with these scripted webhook answers')
     .addHelpText('after', HELP)
     .action(cli.action('playground', (options: Options) => writePlayground(cli.io, options)))
 }
 
 async function writePlayground(io: Io, { out, ...files }: Options): Promise<ExitCode> {
+  const { state, notes } = await readPanes(io, files)
+  for (const note of notes) io.err(`note: ${note}\n`)
   const { playgroundPage } = await import('./playground-page.ts')
-  await writeWhole([{ file: out, content: await playgroundPage(files) }])
+  await writeWhole([{ file: out, content: await playgroundPage(state) }])
   io.out(`Wrote ${out}. Open it in a browser:\n${pathToFileURL(path.resolve(out))}\n`)
   return 0
 }
 
 const HELP = `
 The page is one file that needs no server and makes no request. It starts with an example, or with
-the files that you name. Those are copied into it as they are, including any secrets.
+the files, folders or - that you name. Those are copied into it as they are, including any secrets.
 
 Examples:
   $ countersign playground

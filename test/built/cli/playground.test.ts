@@ -1,0 +1,16 @@
+import { Readable } from 'node:stream'
+import { expect, test } from 'vitest'
+import { scratch } from '#test/functions/cli/simulate/scratch.ts'
+import { manifest, yamlOf } from '#test/shared/chain/input/manifests.ts'
+
+test('the playground starts with folders, standard input and UTF-16', async () => {
+  const named = (name: string) => yamlOf(manifest('v1', 'ConfigMap', name))
+  const { run, read } = scratch({
+    'held/a/b.yaml': named('from-folder'),
+    'held/values.yaml': 'a: 1',
+  })
+  const input = Readable.from([Buffer.from(`\ufeff${named('from-pipe')}`, 'utf16le')])
+  const { code, said } = await run('playground -f - --with @held --out @page', { input })
+  expect([code, said]).toEqual([0, expect.stringContaining('not manifests: held/values.yaml')])
+  expect(read('page').match(/name: from-\w+/g)).toEqual(['name: from-pipe', 'name: from-folder'])
+})
