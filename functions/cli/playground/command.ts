@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Command } from 'commander'
+import { refuseOverwrite } from '../../disk/overwrite.ts'
 import { writeWhole } from '../../disk/write.ts'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
 import { type PlaygroundFiles, readPanes } from './files.ts'
@@ -21,7 +22,8 @@ export function playgroundCommand(cli: Cli): Command {
 }
 
 async function writePlayground(io: Io, { out, ...files }: Options): Promise<ExitCode> {
-  const { state, notes } = await readPanes(io, files)
+  const { state, notes, inputs } = await readPanes(io, files)
+  await refuseOverwrite([path.resolve(out)], inputs)
   for (const note of notes) io.err(`note: ${note}\n`)
   const { playgroundPage } = await import('./playground-page.ts')
   await writeWhole([{ file: out, content: await playgroundPage(state) }])

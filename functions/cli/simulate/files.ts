@@ -15,7 +15,7 @@ export async function readGiven(
   io: Io,
   options: SimulateOptions,
   notes: Set<string>,
-): Promise<GivenObjects> {
+): Promise<{ given: GivenObjects; inputs: string[] }> {
   const { filename, old = [], with: held = [], answers, patch, body, ca } = options
   const reader = new PathReader(io, [...filename, ...old, ...held, answers, patch, body, ca])
   const faults: InputFault[] = []
@@ -33,7 +33,7 @@ export async function readGiven(
     notes.add(
       'webhooks and policies in -f do not judge the objects before them: use --with for that',
     )
-  return given
+  return { given, inputs: [...reader.inputs] }
 }
 
 /** True for `-f pod.yaml -f webhooks.yaml`, where the second `-f` is probably a mistake. */

@@ -1,4 +1,7 @@
+import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { refuseOverwrite } from '#functions/disk/overwrite.ts'
 import { writeWhole } from '#functions/disk/write.ts'
 import type { Answerer } from '#shared/chain/answerer.ts'
 import { type ScriptedAnswer, scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
@@ -17,7 +20,7 @@ import { type WebhookNetwork, webhookNetwork } from './network.ts'
 import type { SimulateOptions, SimulateSession } from './options.ts'
 import { startFunctions } from './own/functions.ts'
 import { withoutImagePolicies, withPolicyPlaces } from './own/policies.ts'
-import { readProject } from './own/project.ts'
+import { readProject, type SimulatedProject } from './own/project.ts'
 import { recordingOf } from './record.ts'
 import { redacted } from './redact.ts'
 import { requestSettings } from './request.ts'
@@ -44,10 +47,11 @@ export async function runSimulation(io: Io, options: SimulateOptions): Promise<E
 
 async function play(session: SimulateSession): ReturnType<typeof simulate> {
   const { io, options, notes, secrecy } = session
-  const given = await readGiven(io, options, notes)
+  const { given, inputs } = await readGiven(io, options, notes)
   secrecy.learn(Object.values(given).flat())
   const settings = await requestSettings(io, options)
   const project = await readProject([...given.cluster, ...given.manifests], session)
+  await protectInputs(options, inputs, project)
   const minor = minorOf(options.kubernetes ?? project?.cluster.kubernetes)
   const { manifests, old, cluster: held } = withoutImagePolicies(given)
   const cluster = [...held, ...(project?.configurations ?? [])]
@@ -79,6 +83,20 @@ async function play(session: SimulateSession): ReturnType<typeof simulate> {
     network.close()
     own?.close()
   }
+}
+
+function protectInputs(
+  { html, record, config = DEFAULT_CONFIG }: SimulateOptions,
+  inputs: readonly string[],
+  project: SimulatedProject | undefined,
+): Promise<void> {
+  const policies = project?.deployment.policies.map(({ source }) => source.replace(/:\d+$/, ''))
+  const absolute = (files: (string | undefined)[]) =>
+    files.flatMap((file) => (file ? path.resolve(file) : []))
+  return refuseOverwrite(
+    absolute([html, record]),
+    absolute([...inputs, config, ...(policies ?? [])]),
+  )
 }
 
 /** The most specific wins: an answer by name, a `--service`, our functions, `*`, the webhook's URL. */

@@ -1,3 +1,4 @@
+import { linkSync, symlinkSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { boundPolicy, manifest, POD, webhooks, yamlOf } from '#test/shared/chain/input/manifests.ts'
@@ -79,6 +80,30 @@ describe('inputs', () => {
   ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
     const ran = await scratch({ pod: [object] }).simulate(`-f @pod ${flags}`)
     expect([ran.code, ran.said]).toEqual([code, expect.stringContaining(text)])
+  })
+})
+
+describe('an output', () => {
+  test.each([
+    ['simulate --no-project -f @app/pod.yaml --html @app/../app/pod.yaml', 'also an input'],
+    ['simulate --no-project -f @app --record @app/pod.yaml', 'also an input'],
+    ['simulate --no-project -f @app --html @linked/pod.yaml', 'also an input'],
+    ['simulate --no-project -f @app --html @twin', 'also an input'],
+    ['simulate --no-project -f @app --answers @answers --record @answers', 'also an input'],
+    ['simulate --no-project -f @app --html @app/new/a --record @linked/new/a', 'two outputs'],
+    ['playground --with @app --out @app/pod.yaml', 'also an input'],
+  ])('is refused in %s', async (line, reason) => {
+    const { run, at, read } = scratch({ 'app/pod.yaml': [POD], answers: '"*": allow' })
+    symlinkSync(at('app'), at('linked'))
+    linkSync(at('app/pod.yaml'), at('twin'))
+    expect(await run(line)).toMatchObject({ code: 2, said: expect.stringContaining(reason) })
+    expect(read('app/pod.yaml')).toBe(yamlOf(POD))
+  })
+
+  test('may replace the recording of an earlier run in a folder that is read', async () => {
+    const { simulate } = scratch({ 'pod.yaml': [POD] })
+    await simulate('-f @ --record @answers.yaml')
+    expect((await simulate('-f @ --record @answers.yaml')).code).toBe(0)
   })
 })
 

@@ -28,6 +28,12 @@ describe("a project's functions", () => {
     expect(JSON.stringify(registry.requests)).not.toContain('/events')
   })
 
+  test.each(['config', 'policies/signed.yaml'])('keep their %s from --html', async (file) => {
+    const { simulate } = await signedProject()
+    const { said } = await simulate(`-f @signed --config @config --html @${file}`)
+    expect(said).toContain('also an input')
+  })
+
   test('read images from OCI layouts when offline', async () => {
     const { simulate, registry, at } = await signedProject()
     await recordingFetch(at('layouts'), fetch)(`${registry.url}/v2/web/manifests/unsigned`, {})
