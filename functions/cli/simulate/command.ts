@@ -29,7 +29,7 @@ export function simulateCommand(cli: Cli): Command {
     cli.action('simulate', async (paths: string[], options: SimulateOptions) => {
       // The chain is large, and other commands should not wait for it.
       const { runSimulation } = await import('./run.ts')
-      return runSimulation(cli.io, { ...options, with: [...paths, ...(options.with ?? [])] })
+      return runSimulation(cli.io, { ...options, paths })
     }),
   )
 }

@@ -7,6 +7,7 @@ import type { Io } from '../common/io.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
 import { PathReader } from './paths.ts'
+import { unsubmittedAmong, unsubmittedNote } from './unsubmitted.ts'
 
 export type GivenObjects = Record<'manifests' | 'old' | 'cluster', InputObject[]>
 
@@ -15,15 +16,14 @@ export async function readGiven(
   io: Io,
   options: SimulateOptions,
   notes: Set<string>,
-): Promise<{ given: GivenObjects; inputs: string[] }> {
-  const { filename, old = [], with: held = [], answers, patch, body, ca } = options
-  const reader = new PathReader(io, [...filename, ...old, ...held, answers, patch, body, ca])
+): Promise<{ given: GivenObjects; inputs: string[]; unsubmitted: number }> {
+  const { filename, old = [], paths, with: held = [], answers, patch, body, ca } = options
+  const named = [...filename, ...old, ...paths, ...held, answers, patch, body, ca]
+  const reader = new PathReader(io, named)
   const faults: InputFault[] = []
-  const given = {
-    manifests: await objectsOf(reader.read(filename), faults),
-    old: await objectsOf(reader.read(old), faults),
-    cluster: await objectsOf(reader.read(held), faults),
-  }
+  const read = (names: readonly string[]) => objectsOf(reader.read(names), faults)
+  const [manifests, stored, ofPaths] = [await read(filename), await read(old), await read(paths)]
+  const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(held))] }
   refuseFaults(faults)
   if (given.manifests.length === 0) throw badInput(`-f ${filename.join(', ')}: no objects`)
   if (old.length > 0 && given.old.length === 0)
@@ -33,7 +33,9 @@ export async function readGiven(
     notes.add(
       'webhooks and policies in -f do not judge the objects before them: use --with for that',
     )
-  return { given, inputs: [...reader.inputs] }
+  const unsubmitted = unsubmittedAmong(ofPaths)
+  if (unsubmitted.length > 0) notes.add(unsubmittedNote(unsubmitted))
+  return { given, inputs: [...reader.inputs], unsubmitted: unsubmitted.length }
 }
 
 /** True for `-f pod.yaml -f webhooks.yaml`, where the second `-f` is probably a mistake. */

@@ -4,6 +4,7 @@ import type { Secrecy } from './secrecy.ts'
 /** The command line of `simulate`, as it was typed. */
 export interface SimulateOptions {
   filename: string[]
+  paths: string[]
   with?: string[]
   complete?: true
   kubernetes?: string

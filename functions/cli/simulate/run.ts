@@ -34,10 +34,11 @@ const EXIT_CODES = { admitted: 0, refused: 1, undecided: 2 } as const
 export async function runSimulation(io: Io, options: SimulateOptions): Promise<ExitCode> {
   const session: SimulateSession = { io, options, notes: new Set(), secrecy: new Secrecy() }
   try {
-    const { simulations, faults } = await play(session)
+    const { simulations, faults, unsubmitted } = await play(session)
     // An unknown kind may be due to a CRD that was refused, so refusals are still shown.
     const verdict = overallVerdict(simulations)
-    if (faults.length === 0 || verdict === 'refused') await report(simulations, session)
+    if (faults.length === 0 || verdict === 'refused')
+      await report(simulations, unsubmitted, session)
     refuseFaults(faults)
     return EXIT_CODES[verdict]
   } catch (thrown) {
@@ -45,9 +46,9 @@ export async function runSimulation(io: Io, options: SimulateOptions): Promise<E
   }
 }
 
-async function play(session: SimulateSession): ReturnType<typeof simulate> {
+async function play(session: SimulateSession) {
   const { io, options, notes, secrecy } = session
-  const { given, inputs } = await readGiven(io, options, notes)
+  const { given, inputs, unsubmitted } = await readGiven(io, options, notes)
   secrecy.learn(Object.values(given).flat())
   const settings = await requestSettings(io, options)
   const project = await readProject([...given.cluster, ...given.manifests], session)
@@ -77,6 +78,7 @@ async function play(session: SimulateSession): ReturnType<typeof simulate> {
     const policies = project?.deployment.policies ?? []
     return {
       ...played,
+      unsubmitted,
       simulations: played.simulations.map((each) => withPolicyPlaces(each, policies)),
     }
   } finally {
@@ -123,7 +125,11 @@ async function isInterrupted(signal: AbortSignal): Promise<boolean> {
   return signal.aborted
 }
 
-async function report(simulations: readonly Simulation[], session: SimulateSession): Promise<void> {
+async function report(
+  simulations: readonly Simulation[],
+  unsubmitted: number,
+  session: SimulateSession,
+): Promise<void> {
   const { io, options, secrecy } = session
   const { output, html, record, verbose = false } = options
   const notes = [...session.notes]
@@ -132,7 +138,7 @@ async function report(simulations: readonly Simulation[], session: SimulateSessi
     ...(html === undefined ? [] : [{ file: html, content: await pageOf(shown, notes) }]),
     ...(record === undefined ? [] : [{ file: record, content: recordingOf(simulations, secrecy) }]),
   ])
-  if (output === 'text') io.out(simulationText(shown, notes, { ...io, verbose }))
+  if (output === 'text') io.out(simulationText(shown, notes, { ...io, verbose, unsubmitted }))
   else io.out((output === 'json' ? jsonText : yamlText)(simulationData(shown, notes)))
 }
 

@@ -17,7 +17,7 @@ const MAX_LISTED = 30
 export function simulationText(
   simulations: readonly Simulation[],
   notes: readonly string[],
-  options: SheetOptions,
+  options: SheetOptions & { unsubmitted: number },
 ): string {
   const sheet = new Sheet(options)
   const verdict = overallVerdict(simulations)
@@ -47,6 +47,8 @@ export function simulationText(
   writeList(sheet, 'Notes', notes)
   sheet.gap()
   sheet.paragraph('', conclusion(worst, simulations.length), TONES[verdict])
+  if (options.unsubmitted > 0)
+    sheet.line(['yellow', `Not submitted: ${count(options.unsubmitted, 'object')}; see Notes.`])
   if (!isTraced || explained.length < simulations.length)
     sheet.line(['dim', '--verbose traces every request.'])
   return sheet.toString()

@@ -25,6 +25,19 @@ describe('inputs', () => {
     expect(said.includes('do not judge the objects before them')).toBe(isTold)
   })
 
+  test.each([
+    ['-f @pod @app', true],
+    ['-f @pod -f @app', false],
+    ['-f @pod --with @app', false],
+    ['-f @pod @dump @hooks', false],
+  ])('%s is told that a manifest was not submitted: %s', async (line, isTold) => {
+    const app = manifest('v1', 'ConfigMap', 'a')
+    const dump = [{ ...app, metadata: { name: 'a', uid: '1' } }, manifest('v1', 'Namespace', 'b')]
+    const { said } = await scratch({ pod: [POD], app: [app], dump, hooks: HOOKS }).simulate(line)
+    expect(/cluster: ConfigMap a \(app\).* Not submitted: 1 object/.test(said)).toBe(isTold)
+    expect(said.includes('Not submitted')).toBe(isTold)
+  })
+
   test('a folder is read to its depth, without what is submitted or is no manifest', async () => {
     const files = {
       'pod.yaml': [POD],
