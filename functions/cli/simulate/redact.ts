@@ -1,10 +1,13 @@
 import type { HookCall, HookReply } from '#shared/chain/answerer.ts'
 import { fieldAt, objectAt, withMetadata } from '#shared/chain/fields.ts'
-import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/chain/trace.ts'
+import type { ExpressionTrace, ObjectChange, StepOutcome, TraceStep } from '#shared/chain/trace.ts'
 import type { Simulation } from '#shared/chain/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { HIDDEN, type Mask } from './mask.ts'
 import type { Secrecy } from './secrecy.ts'
+
+/** With any other outcome, a step's reason quotes a message or an error. */
+const IN_OWN_WORDS: readonly StepOutcome[] = ['skipped', 'passed', 'changed', 'unknown']
 
 /** A simulation as every output gets it: without tokens, Secret values and what went over the wire. */
 export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
@@ -14,14 +17,16 @@ export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
   const { status, warnings, assumptions, object, oldObject } = result
   const annotations = Object.entries(result.auditAnnotations).map(([key, value]) => [
     key,
-    mask.isSecret && key.startsWith('patch.webhook.') ? HIDDEN : mask.text(value),
+    shownAnnotation(key, value, mask),
   ])
   return {
     ...simulation,
     request: { ...request, object: sent && shownObject(sent, mask) },
     result: {
       ...result,
-      ...mask.texts({ status, warnings, assumptions }),
+      status: mask.texts(status),
+      warnings: warnings.map(mask.text),
+      assumptions: assumptions.map(mask.ownText),
       oldObject: oldObject && shownObject(oldObject, mask),
       object: object && shownObject(object, mask),
       auditAnnotations: Object.fromEntries(annotations),
@@ -30,6 +35,12 @@ export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
       ),
     },
   }
+}
+
+function shownAnnotation(key: string, value: string, mask: Mask): string {
+  if (mask.isSecret && key.startsWith('patch.webhook.')) return HIDDEN
+  const namesWebhook = /^(mutation|failed-open\.\w+)\.webhook\.admission\.k8s\.io\//.test(key)
+  return namesWebhook ? value : mask.text(value)
 }
 
 /** Like kubectl, leaves out the managed fields. */
@@ -44,11 +55,11 @@ function shownStep(step: TraceStep, mask: Mask, readsSecret: boolean): TraceStep
   const { reason, warnings, changes, expressions, call } = step
   return {
     ...step,
-    reason: mask.text(reason),
+    reason: IN_OWN_WORDS.includes(step.outcome) ? mask.ownText(reason) : mask.text(reason),
     ...(warnings && { warnings: warnings.map(mask.text) }),
     ...(changes && { changes: changes.map((change) => shownChange(change, mask)) }),
     ...(expressions && {
-      expressions: mask.texts(readsSecret ? expressions.map(withoutValue) : expressions),
+      expressions: expressions.map((each) => shownExpression(each, mask, readsSecret)),
     }),
     ...(call && {
       call: { ...call, exchanges: call.exchanges.map((each) => shownExchange(each, mask)) },
@@ -65,8 +76,19 @@ function shownChange({ path, before, after }: ObjectChange, mask: Mask): ObjectC
 }
 
 /** An expression can cut or recode a Secret's value, so that no search would find it. */
-function withoutValue(trace: ExpressionTrace): ExpressionTrace {
-  return [undefined, 'true', 'false'].includes(trace.value) ? trace : { ...trace, value: HIDDEN }
+function shownExpression(
+  trace: ExpressionTrace,
+  mask: Mask,
+  readsSecret: boolean,
+): ExpressionTrace {
+  const { expression, value, error } = trace
+  const isTelling = value !== undefined && value !== 'true' && value !== 'false'
+  return {
+    ...trace,
+    expression: mask.ownText(expression),
+    ...(isTelling && { value: readsSecret ? HIDDEN : mask.text(value) }),
+    ...(error !== undefined && { error: mask.text(error) }),
+  }
 }
 
 function shownExchange(
@@ -76,5 +98,5 @@ function shownExchange(
   const { concurrentChange: _change, ...shown } = reply
   if (shown.type === 'response') Object.assign(shown, { headers: {}, body: '' })
   if (shown.type === 'failure') shown.message = mask.text(shown.message)
-  return { call: { ...call, url: mask.text(call.url) }, reply: shown }
+  return { call: { ...call, url: mask.ownText(call.url) }, reply: shown }
 }

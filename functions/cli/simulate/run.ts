@@ -158,7 +158,7 @@ async function pageOf(
 /** Messages about bad input quote it. */
 function shownError({ code, message, faults }: AdmissionError, secrecy: Secrecy): AdmissionError {
   const mask = secrecy.maskOfAll()
-  const shown = (text: string) => printable(mask.text(text))
+  const shown = (text: string) => printable(mask.ownText(text))
   return new AdmissionError(code, printable(message), {
     faults: faults.map((fault) => ({ path: printable(fault.path), message: shown(fault.message) })),
   })

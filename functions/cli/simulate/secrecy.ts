@@ -6,6 +6,7 @@ import type { Simulation } from '#shared/chain/types.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { hooksAmong } from './hooks.ts'
 import { Mask, mapSecretValues } from './mask.ts'
+import { publicTextsOf } from './public.ts'
 
 /** Anything shorter is a placeholder, and may be an ordinary word. */
 const MIN_TOKEN_CHARS = 16
@@ -17,11 +18,16 @@ const MIN_TOKEN_CHARS = 16
 export class Secrecy {
   #tokens: string[] = []
   #secrets: JsonObject[] = []
+  #names: string[] = []
   readonly #lookedUp = new Set<JsonObject>()
 
   learn(objects: readonly InputObject[]): void {
     const tokens = hooksAmong(objects).flatMap(({ own }) => own?.token ?? [])
     this.#tokens = tokens.filter(({ length }) => length >= MIN_TOKEN_CHARS)
+    this.#names = objects.flatMap(({ object }) => [
+      nameOf(object),
+      stringAt(object, 'metadata', 'namespace'),
+    ])
     this.#secrets = objects.map(({ object }) => object).filter(({ kind }) => kind === 'Secret')
   }
 
@@ -37,7 +43,8 @@ export class Secrecy {
 
   /** For messages about the input as a whole. */
   maskOfAll(): Mask {
-    return new Mask([...this.#tokens, ...this.#secrets.flatMap((each) => valuesIn(each))])
+    const values = [...this.#tokens, ...this.#secrets.flatMap((each) => valuesIn(each))]
+    return new Mask(values, { names: this.#names })
   }
 
   maskFor(simulation: Simulation): Mask {
@@ -48,7 +55,9 @@ export class Secrecy {
       ...simulation.result.steps.flatMap((step) => this.paramsOf(step)),
     ]
     const own = isSecret ? this.#valuesOfRequest(simulation) : []
-    return new Mask([...this.#tokens, ...read.flatMap((each) => valuesIn(each)), ...own], isSecret)
+    const values = [...read.flatMap((each) => valuesIn(each)), ...own]
+    const known = values.length > 0 ? publicTextsOf(simulation, isSecret) : { names: [] }
+    return new Mask([...this.#tokens, ...values], known, isSecret)
   }
 
   #valuesOfRequest({ request, result }: Simulation): string[] {

@@ -244,3 +244,41 @@ describe('no output shows', () => {
     expect(all).not.toMatch(new RegExp(`hunter|${btoa('hunter')}`))
   })
 })
+
+describe('a Secret whose values are ordinary words', () => {
+  const stringData = { a: 'default', b: 'shop-db', c: 'inject', d: 'true', e: 'swordfish' }
+  const metadata = { name: 'shop-db', annotations: { original: JSON.stringify({ stringData }) } }
+  const files = {
+    f: [manifest('v1', 'Secret', 'shop-db', { metadata, stringData })],
+    held: [
+      webhooks('Mutating', { ...INJECTOR, resources: ['secrets'] }),
+      ...boundPolicy('secrets', 'true'),
+    ],
+  }
+
+  test.each([
+    [
+      {},
+      [
+        'defaults are filled in',
+        'name: shop-db',
+        'namespace: default',
+        '[0] is true',
+        '"webhook":"inject.',
+      ],
+    ],
+    [
+      { allowed: false, status: { message: 'weak: shop-db, "default", swordfish' } },
+      ['webhook "inject.example.com" denied the request: weak: (hidden), "(hidden)", (hidden)'],
+    ],
+    [
+      { patch: [{ op: 'add', path: '/metadata/labels', value: { copy: 'swordfish' } }] },
+      ['copy: "(hidden)"'],
+    ],
+  ])('is hidden only where it may be quoted, with the answer %j', async (answer, texts) => {
+    const { simulate } = scratch({ ...files, answers: answering(answer) })
+    const { said } = await simulate('-f @f @held --answers @answers -v')
+    for (const text of texts) expect(said).toContain(text)
+    expect(said).not.toContain('swordfish')
+  })
+})
