@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { recordingFetch } from '#functions/cli/test/record.ts'
+import { scratch } from '#test/functions/cli/simulate/scratch.ts'
+import { imagePolicy, signedProject, TOKEN } from '#test/functions/cli/simulate/signed-project.ts'
 import { manifest, POD } from '#test/shared/chain/input/manifests.ts'
-import { scratch } from './scratch.ts'
-import { imagePolicy, signedProject, TOKEN } from './signed-project.ts'
 
 describe("a project's functions", () => {
   test('answer right after init', async () => {
