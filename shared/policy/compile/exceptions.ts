@@ -1,26 +1,9 @@
 import { canonicalJson, type JsonValue } from '../../json.ts'
-import { namespacedMetadata } from '../document/metadata.ts'
+import { type ExceptionSpec, exceptionDocument } from '../document/exception.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
-import { documentOf, evaluationMode, glob, JSON_MODE, matchConditions } from '../document/schema.ts'
-import {
-  addNote,
-  defaulted,
-  type Faults,
-  formatPath,
-  listOf,
-  listRule,
-  mapOf,
-  type ObjectOf,
-  object,
-  oneOf,
-  optional,
-  own,
-  type Path,
-  required,
-  type Shape,
-  text,
-} from '../document/shape.ts'
+import { JSON_MODE } from '../document/schema.ts'
+import { addNote, type Faults, formatPath, own, type Path } from '../document/shape.ts'
 import { isExpired } from '../exemption.ts'
 import type { CompiledException } from '../types.ts'
 import { compileExpressions } from './expressions.ts'
@@ -40,64 +23,6 @@ export interface PolicyRef {
   name: string
 }
 
-/** A non-empty string, with Kyverno's error message. */
-function specified(what: string): Shape<string> {
-  return (value, path, faults) => {
-    const read = text(value, path, faults)
-    return read === '' ? faults.add(path, `Invalid value: "": must specify ${what}`) : read
-  }
-}
-
-const policyRefs = listRule(
-  listOf(
-    object({
-      kind: required(specified('policy kind'), 'must specify policy kind'),
-      name: required(specified('policy name'), 'must specify policy name'),
-    }),
-  ),
-  (_refs, path, faults, count) => {
-    if (count === 0) faults.add(path, 'Invalid value: []: must specify at least one policy ref')
-  },
-)
-
-/** Epoch milliseconds of an RFC 3339 time. */
-const time: Shape<number> = (value, path, faults) => {
-  const read = text(value, path, faults)
-  if (read === undefined) return undefined
-  const found = parseTime(read)
-  const example = 'must be a time such as 2027-01-31T00:00:00Z'
-  return found ?? faults.add(path, `Invalid value: ${JSON.stringify(read)}: ${example}`)
-}
-
-const TIME =
-  /^(\d{4})-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d+)?(?:Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)$/
-
-function parseTime(written: string): number | undefined {
-  const [, year, month, day] = TIME.exec(written) ?? []
-  // The day before the first of the next month is the last of this one.
-  const days = new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate()
-  return day === undefined || Number(day) > days ? undefined : Date.parse(written)
-}
-
-const specFields = {
-  policyRefs: required(policyRefs, 'must specify at least one policy ref'),
-  matchConditions: defaulted(matchConditions, () => []),
-  images: defaulted(listOf(nonEmpty(glob)), () => []),
-  allowedValues: defaulted(listOf(text), () => []),
-  reportResult: defaulted(oneOf('skip', 'pass'), () => 'skip' as const),
-  expiresAt: optional(time),
-  evaluationMode: optional(evaluationMode),
-  properties: optional(mapOf(text)),
-}
-
-type ExceptionSpec = ObjectOf<typeof specFields>
-
-/** Rejects an empty pattern, which matches no image and must be a mistake. */
-function nonEmpty(shape: Shape<string>): Shape<string> {
-  return (value, path, faults) =>
-    value === '' ? faults.add(path, 'Required value') : shape(value, path, faults)
-}
-
 /**
  * Compiles a PolicyException. Undefined if it is invalid or has expired. Its expressions use the
  * request environment and are not rewritten for Pod controllers. `source` is `file.yaml:12`.
@@ -108,8 +33,7 @@ export async function loadException(
   options: LoadOptions,
   { faults, notes }: { faults: Faults; notes: Faults },
 ): Promise<LoadedException | undefined> {
-  const metadata = namespacedMetadata('PolicyException', options.defaultNamespace)
-  const read = documentOf(metadata, object(specFields))(value, path, faults)
+  const read = exceptionDocument(options.defaultNamespace)(value, path, faults)
   const specPath = [...path, 'spec']
   const written = own(value, 'spec')
   const compiled = await compileExpressions(written, specPath, faults)
