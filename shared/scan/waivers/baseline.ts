@@ -1,0 +1,124 @@
+import type { InputFault } from '../../chain/source.ts'
+import { AdmissionError } from '../../errors.ts'
+import { parseJson } from '../../json.ts'
+import {
+  defaulted,
+  Faults,
+  formatPath,
+  isRecord,
+  listOf,
+  mapOf,
+  object,
+  oneOf,
+  optional,
+  required,
+  text,
+} from '../../policy/document/shape.ts'
+import type { ScanFile } from '../input.ts'
+import { fieldText, objectText } from '../names.ts'
+import type { ScanFinding, ScanReport } from '../report.ts'
+import type { WaivedObject } from './source.ts'
+
+const FORMAT = 'countersign.dev/baseline/v1'
+
+/** A finding without its place, which moves, and without its message, which can quote a secret. */
+export interface BaselineEntry
+  extends Pick<ScanFinding, 'policy' | 'check' | 'binding' | 'param' | 'via' | 'verdict'> {
+  /** Without list indices, so a path occurs once for each item at fault. */
+  fields: string[]
+}
+
+/** By file, then by object. */
+type Entries = Record<string, Record<string, BaselineEntry[]>>
+
+const entry = object({
+  policy: required(text),
+  check: required(text),
+  binding: optional(text),
+  param: optional(text),
+  via: optional(text),
+  verdict: required(oneOf('fail', 'warn')),
+  fields: defaulted(listOf(text), () => []),
+})
+const document = object({ format: required(text), files: required(mapOf(mapOf(listOf(entry)))) })
+
+export function entryOf(finding: ScanFinding): BaselineEntry {
+  const { policy, check, binding, param, via, verdict } = finding
+  const fields = finding.fields.map(({ path }) =>
+    fieldText(path.map((step) => (typeof step === 'number' ? '*' : step))),
+  )
+  return { policy, check, binding, param, via, verdict, fields: fields.sort() }
+}
+
+/** The same on every operating system. */
+export function fileKey(name: string): string {
+  return name.replaceAll('\\', '/').replace(/^(\.\/)+/, '')
+}
+
+/** `Deployment.apps shop/web`. An object stays the same when its API version changes. */
+export function objectKey({ apiVersion, kind, namespace, name }: WaivedObject): string {
+  const [group, version] = apiVersion.split('/')
+  return objectText({ kind: version === undefined ? kind : `${kind}.${group}`, namespace, name })
+}
+
+/** Sorted JSON with one finding on each line. Throws `CONFIG_INVALID` if the report leaves objects out. */
+export function baselineText(report: ScanReport): string {
+  if (report.unlisted > 0) {
+    const message = `the scan is too large for a baseline: its report leaves out ${report.unlisted} of the objects; scan fewer files at a time`
+    throw new AdmissionError('CONFIG_INVALID', message)
+  }
+  const files = [...linesByFile(report)].map(([file, objects]) => {
+    const members = [...objects].map(
+      ([key, lines]) => `${JSON.stringify(key)}: [${block(lines, 3)}]`,
+    )
+    return `${JSON.stringify(file)}: {${block(members, 2)}}`
+  })
+  return `{\n  "format": "${FORMAT}",\n  "files": {${block(files, 1)}}\n}\n`
+}
+
+function linesByFile(report: ScanReport): Map<string, Map<string, string[]>> {
+  const files = new Map<string, Map<string, string[]>>()
+  for (const scanned of report.objects) {
+    const findings = scanned.findings.filter(belongsInBaseline)
+    if (findings.length === 0) continue
+    const [file, key] = [fileKey(scanned.place.file), objectKey(scanned)]
+    const objects = files.get(file) ?? new Map<string, string[]>()
+    const lines = objects.get(key) ?? []
+    for (const finding of findings) lines.push(JSON.stringify(entryOf(finding)))
+    files.set(file, objects.set(key, lines))
+  }
+  return files
+}
+
+/** In a baseline, a finding with an exception would outlast that exception's end. */
+function belongsInBaseline({ verdict, waiver }: ScanFinding): boolean {
+  return verdict !== 'unknown' && (waiver === undefined || waiver.by === 'baseline')
+}
+
+function block(items: string[], depth: number): string {
+  const newline = `\n${'  '.repeat(depth)}`
+  return items.length === 0 ? '' : `${newline}  ${items.sort().join(`,${newline}  `)}${newline}`
+}
+
+/** A baseline with a fault has no entries. */
+export function readBaseline(file: ScanFile): { entries: Entries; faults: InputFault[] } {
+  const read = entriesOf(file.text.replace(/^\ufeff/, ''))
+  if (typeof read !== 'string') return { entries: read, faults: [] }
+  const place = { file: file.name, line: 1, column: 1 }
+  return { entries: {}, faults: [{ message: `the baseline cannot be used: ${read}`, place }] }
+}
+
+function entriesOf(json: string): Entries | string {
+  let value: unknown
+  try {
+    value = parseJson(json)
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return thrown.message
+    throw thrown
+  }
+  if (!isRecord(value) || value.format !== FORMAT) return `its format is not ${FORMAT}`
+  const faults = new Faults()
+  const read = document(value, [], faults)
+  const [first] = faults.found
+  return first ? `${formatPath(first.path)}: ${first.message}` : (read?.files ?? {})
+}

@@ -1,0 +1,41 @@
+import { parseTimestamp } from '../../cel/library/time.ts'
+import { Timestamp } from '../../cel/values.ts'
+import type { InputFault } from '../../chain/source.ts'
+import type { ScanRegion } from '../report.ts'
+import type { GrantTerms } from './grant.ts'
+
+const KEYWORD = 'countersign-ignore'
+const UNTIL = 'until='
+const USAGE = `# ${KEYWORD} POLICY[,POLICY] ${UNTIL}YYYY-MM-DD REASON`
+
+/** Tells an attempt at a waiver, however misspelt, from prose that starts with our name. */
+const ATTEMPT = /^countersign(?:[-_:] ?ignore| ignore\b)|\suntil=/i
+
+/** The terms of a comment, or what is wrong with it. Undefined for an ordinary comment. */
+export function readDirective(
+  text: string,
+  place: ScanRegion,
+): GrantTerms | InputFault | undefined {
+  if (!ATTEMPT.test(text.trim())) return undefined
+  const fault = (why: string) => ({ message: `the comment ${why}; write "${USAGE}"`, place })
+  const [keyword, ...words] = text.trim().split(/\s+/)
+  if (keyword !== KEYWORD) return fault(`does not start with the word ${KEYWORD}`)
+  const at = words.findIndex((word) => word.startsWith(UNTIL))
+  const until = words[at]?.slice(UNTIL.length)
+  if (until === undefined) return fault('has no end date')
+  const names = words.slice(0, at).join(' ').split(/ ?, ?/)
+  if (names.some((name) => !/^[^ *?]+$/.test(name))) {
+    return fault('must list policies or control IDs, separated by commas and without wildcards')
+  }
+  const expiresAt = lastInstant(until)
+  if (expiresAt === undefined) return fault('has an invalid end date')
+  const reason = words.slice(at + 1).join(' ')
+  if (!/[\p{L}\p{N}]/u.test(reason)) return fault('gives no reason')
+  return { title: KEYWORD, names, expiresAt, waiver: { by: 'comment', reason, until, place } }
+}
+
+/** A date lasts to the end of its day in UTC. */
+function lastInstant(until: string): number | undefined {
+  const time = parseTimestamp(until.includes('T') ? until : `${until}T23:59:59.999Z`)
+  return time instanceof Timestamp ? Number(time.ns / 1_000_000n) : undefined
+}

@@ -1,0 +1,77 @@
+import { type CompiledConditions, compileConditions } from '../../chain/expressions/conditions.ts'
+import { nameOf, objectsAt, stringAt } from '../../chain/fields.ts'
+import type { InputFault, InputObject } from '../../chain/source.ts'
+import { type ExceptionSpec, exceptionDocument } from '../../policy/document/exception.ts'
+import { kindOf } from '../../policy/document/kinds.ts'
+import { Faults, formatPath } from '../../policy/document/shape.ts'
+import type { GrantTerms } from './grant.ts'
+
+export const EXCEPTED_KIND = 'ValidatingAdmissionPolicy'
+
+/** A PolicyException, as far as it is about ValidatingAdmissionPolicies. */
+export interface ScanException extends GrantTerms {
+  conditions: CompiledConditions
+  readsUser: boolean
+}
+
+/** Undefined if it names no ValidatingAdmissionPolicy, or after adding to `faults`. */
+export function readException(
+  { object, locate }: InputObject,
+  minor: number,
+  faults: InputFault[],
+): ScanException | undefined {
+  const refs = objectsAt(object, 'spec', 'policyRefs').filter(({ kind }) => kind === EXCEPTED_KIND)
+  if (refs.length === 0) return undefined
+  const title = `PolicyException ${nameOf(object)}`
+  const report = (path: string, why: string, offset?: number) =>
+    faults.push({ message: `${title}: ${path}: ${why}`, place: locate?.(path, offset) })
+
+  const found = new Faults()
+  kindOf(object, [], false, { faults: found, notes: found })
+  const spec = exceptionDocument('default')(object, [], found)?.spec
+  if (spec !== undefined) checkTerms(spec, found)
+  for (const { path, message } of found.found) report(formatPath(path), message)
+  if (spec?.expiresAt === undefined || found.count > 0) return undefined
+
+  const conditions = compileConditions(spec.matchConditions, {
+    minor,
+    path: 'spec.matchConditions',
+  })
+  for (const { path, type, detail, offset } of conditions.errors)
+    report(path, detail ?? type, offset)
+  if (conditions.errors.length > 0) return undefined
+  const until = stringAt(object, 'spec', 'expiresAt')
+  return {
+    title,
+    names: refs.map((ref) => stringAt(ref, 'name')),
+    expiresAt: spec.expiresAt,
+    waiver: { by: 'exception', reason: reasonOf(spec), until, place: locate?.('kind') },
+    conditions,
+    readsUser: spec.matchConditions.some(({ expression }) =>
+      /\b(userInfo|authorizer)\b/.test(expression),
+    ),
+  }
+}
+
+function reasonOf(spec: ExceptionSpec): string {
+  return spec.properties?.reason?.trim() ?? ''
+}
+
+function checkTerms(spec: ExceptionSpec, faults: Faults): void {
+  const needs = `Required value: an exception to a ${EXCEPTED_KIND} needs`
+  if (spec.expiresAt === undefined) faults.add(['spec', 'expiresAt'], `${needs} an end`)
+  if (reasonOf(spec) === '') faults.add(['spec', 'properties', 'reason'], `${needs} a reason`)
+  // These narrow an exception, so ignoring them would waive more than was meant.
+  const narrowing = {
+    images: spec.images.length > 0,
+    allowedValues: spec.allowedValues.length > 0,
+    evaluationMode: spec.evaluationMode === 'JSON',
+  }
+  for (const [field, isSet] of Object.entries(narrowing)) {
+    if (isSet)
+      faults.add(
+        ['spec', field],
+        `Forbidden: only matchConditions can narrow an exception to a ${EXCEPTED_KIND}`,
+      )
+  }
+}

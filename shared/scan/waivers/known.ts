@@ -1,0 +1,80 @@
+import type { ScanFile } from '../input.ts'
+import type { FindingWaiver, ScanFinding } from '../report.ts'
+import { type BaselineEntry, entryOf, fileKey, objectKey, readBaseline } from './baseline.ts'
+import { staleNotice, type WaiverScope, type WaiverSource } from './source.ts'
+
+const WAIVER: FindingWaiver = { by: 'baseline', reason: 'listed in the baseline' }
+
+/** The findings that a baseline lists for the scanned files. */
+export function baselineWaivers(file: ScanFile, scope: WaiverScope): WaiverSource {
+  const { entries, faults } = readBaseline(file)
+  const scanned = new Set(scope.files.map(fileKey))
+  const off = new Set(
+    scope.policies.map(({ name }) => name).filter((name) => !scope.isApplied(name)),
+  )
+  const known = new Map<string, KnownFindings>()
+  for (const [name, objects] of Object.entries(entries)) {
+    if (!scanned.has(name)) continue
+    for (const [object, listed] of Object.entries(objects)) {
+      known.set(
+        `${object} in ${name}`,
+        new KnownFindings(listed.filter(({ policy }) => !off.has(policy))),
+      )
+    }
+  }
+  return {
+    open(_manifest, object) {
+      const findings = known.get(`${objectKey(object)} in ${fileKey(object.place.file)}`)
+      return findings && ((finding) => (findings.take(finding) ? WAIVER : undefined))
+    },
+    finish() {
+      const notices = [...known].flatMap(([where, findings]) => {
+        const policies = findings.unmatched().join(', ')
+        const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again`
+        return policies === '' ? [] : staleNotice(message, { file: file.name, line: 1, column: 1 })
+      })
+      return { faults, notices }
+    },
+  }
+}
+
+/** The entries of one object. Each listed field excuses one field of one finding. */
+class KnownFindings {
+  /** How often each field may still occur, by policy. */
+  readonly #left = new Map<string, Map<string, number>>()
+  readonly #undecided = new Set<string>()
+
+  constructor(entries: readonly BaselineEntry[]) {
+    for (const entry of entries) {
+      const counts = this.#left.get(entry.policy) ?? new Map<string, number>()
+      for (const key of keysOf(entry)) counts.set(key, (counts.get(key) ?? 0) + 1)
+      this.#left.set(entry.policy, counts)
+    }
+  }
+
+  /** Uses up the fields of a finding. True if all of them were listed. */
+  take(finding: ScanFinding): boolean {
+    if (finding.verdict === 'unknown') this.#undecided.add(finding.policy)
+    const counts = this.#left.get(finding.policy)
+    if (counts === undefined) return false
+    let isKnown = true
+    for (const key of keysOf(entryOf(finding))) {
+      const count = counts.get(key) ?? 0
+      if (count === 0) isKnown = false
+      if (count > 1) counts.set(key, count - 1)
+      else counts.delete(key)
+    }
+    if (counts.size === 0) this.#left.delete(finding.policy)
+    return isKnown
+  }
+
+  /** The policies with entries that certainly no longer occur. */
+  unmatched(): string[] {
+    return [...this.#left.keys()].filter((policy) => !this.#undecided.has(policy))
+  }
+}
+
+function keysOf({ verdict, check, binding, param, via, fields }: BaselineEntry): string[] {
+  const key = [verdict, check, binding, param, via].join('\n')
+  return fields.length === 0 ? [key] : fields.map((field) => `${key}\n${field}`)
+}

@@ -1,0 +1,47 @@
+import type { InputFault, InputPlace } from '../../chain/source.ts'
+import type { ScanManifest } from '../input.ts'
+import type { JudgedRequest } from '../ports.ts'
+import type {
+  FindingWaiver,
+  ScanFinding,
+  ScanNotice,
+  ScannedObject,
+  ScanPolicy,
+} from '../report.ts'
+
+export type WaivedObject = Pick<
+  ScannedObject,
+  'apiVersion' | 'kind' | 'name' | 'namespace' | 'place'
+>
+
+/** The scan that waivers are applied to. */
+export interface WaiverScope {
+  /** All that are known, including those that are switched off. */
+  policies: readonly ScanPolicy[]
+  isApplied(policy: string): boolean
+  files: readonly string[]
+  /** Epoch milliseconds. */
+  now: number
+  minor: number
+}
+
+export interface WaiverRemarks {
+  faults: InputFault[]
+  notices: ScanNotice[]
+}
+
+/** Comments, PolicyExceptions or a baseline. */
+export interface WaiverSource {
+  /** Undefined if it has nothing for this object. The result is called once for each finding. */
+  open(
+    manifest: ScanManifest,
+    object: WaivedObject,
+    asked: JudgedRequest | undefined,
+  ): ((finding: ScanFinding) => FindingWaiver | undefined) | undefined
+  /** Called after the last object, when it is known what went unused. */
+  finish(): WaiverRemarks
+}
+
+export function staleNotice(message: string, place: InputPlace | undefined): ScanNotice {
+  return { type: 'stale-waiver', message, place }
+}
