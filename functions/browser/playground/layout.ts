@@ -1,5 +1,5 @@
-import { escapeHtml, html, type Markup } from '../html.ts'
-import { masthead } from '../masthead.ts'
+import { escapeHtml, html, type Markup } from '#shared/chain/display/page/html.ts'
+import { masthead } from '#shared/chain/display/page/masthead.ts'
 import { OPTION_CHOICES, OPTION_DEFAULTS } from './engine/options.ts'
 import { EXAMPLE_GROUPS } from './examples/all.ts'
 import {

@@ -1,6 +1,7 @@
 import type { ObjectDiffLine } from '#shared/chain/display/diff.ts'
+import { counted } from '#shared/chain/display/numbers.ts'
+import { html, type Markup } from '#shared/chain/display/page/html.ts'
 import { MAX_SHOWN_LINES } from '#shared/limits/pages.ts'
-import { counted, html, type Markup } from '../html.ts'
 import { runsOf } from './runs.ts'
 
 /** Unchanged lines that stay visible on each side of a change. */

@@ -1,8 +1,9 @@
 import type { HookReply } from '#shared/chain/answerer.ts'
 import { valueDiff } from '#shared/chain/display/diff.ts'
+import { numberText } from '#shared/chain/display/numbers.ts'
+import { html, listOf, type Markup } from '#shared/chain/display/page/html.ts'
 import type { InputPlace } from '#shared/chain/source.ts'
 import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/chain/trace.ts'
-import { html, listOf, type Markup, numberText } from '../html.ts'
 import { diffView } from './diff.ts'
 
 /** Shows a place in the input: as text in a trace, as a way into the editor in the playground. */

@@ -1,7 +1,7 @@
 import { STAGE_LABELS } from '#shared/chain/display/labels.ts'
+import { html, type Markup } from '#shared/chain/display/page/html.ts'
 import type { TraceStep } from '#shared/chain/trace.ts'
 import type { ChainResult } from '#shared/chain/types.ts'
-import { html, type Markup } from '../html.ts'
 import { runsOf } from './runs.ts'
 import { costOf, durationText, type PlaceView, stepDetails } from './step.ts'
 

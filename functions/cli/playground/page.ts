@@ -1,6 +1,6 @@
+import { html } from '#shared/chain/display/page/html.ts'
+import { masthead } from '#shared/chain/display/page/masthead.ts'
 import type { Simulation } from '#shared/chain/types.ts'
-import { html } from '../../browser/html.ts'
-import { masthead } from '../../browser/masthead.ts'
 import { headlineOf, reportView, worstOf } from '../../browser/trace/report.ts'
 import { htmlDocument } from './document.ts'
 

@@ -1,4 +1,5 @@
-import { MAX_SHOWN_CHARS, MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
+import { MAX_SHOWN_CHARS, MAX_SHOWN_ITEMS } from '../../../limits/pages.ts'
+import { counted, numberText } from '../numbers.ts'
 
 /** HTML that is safe to put on a page. */
 export interface Markup {
@@ -41,13 +42,4 @@ export function listOf<Item>(
     ${items.slice(0, MAX_SHOWN_ITEMS).map((item) => html`<li>${view(item)}</li>`)}
     ${excess > 0 && html`<li class="muted">and ${numberText(excess)} more</li>`}
   </ul>`
-}
-
-export function numberText(number: number): string {
-  return number.toLocaleString('en-US')
-}
-
-/** `1 step`, `1,200 steps`. */
-export function counted(number: number, noun: string): string {
-  return `${numberText(number)} ${noun}${number === 1 ? '' : 's'}`
 }

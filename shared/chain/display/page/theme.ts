@@ -1,3 +1,5 @@
+/** The colours, type and frame of every page. */
+export const THEME = `
 :root {
   color-scheme: light dark;
   --page: light-dark(#f5f6f8, #0e1116);
@@ -142,3 +144,32 @@ summary {
     stroke-linecap: round;
   }
 }
+.report {
+  container-type: inline-size;
+  max-width: 1160px;
+  margin: 0 auto;
+  padding: 16px;
+  > * + * {
+    margin-top: 12px;
+  }
+}
+.verdict {
+  display: grid;
+  gap: 10px;
+  padding: 16px 18px;
+  border-radius: 10px;
+  border: 1px solid color-mix(in srgb, var(--tone) 35%, var(--surface));
+  background: color-mix(in srgb, var(--tone) 7%, var(--surface));
+  header {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: baseline;
+    gap: 0 14px;
+  }
+  h2 {
+    color: var(--tone);
+    font-size: 1.4rem;
+    letter-spacing: -0.01em;
+  }
+}
+`
