@@ -101,7 +101,8 @@ function programOf(
   return { type: 'Internal error', detail: `program instantiation failed: ${planned.message}` }
 }
 
-function plannerOf(minor: number): ReturnType<typeof releasePlan> {
+/** Turns checked expressions into programs, as this release does. */
+export function plannerOf(minor: number): ReturnType<typeof releasePlan> {
   const planner =
     planners.get(minor) ?? releasePlan(minor, { implementations: kubernetesLibrary, regex })
   planners.set(minor, planner)

@@ -1,0 +1,17 @@
+/** Fields named by one finding. Enough for every container of a large Pod; nobody reads more. */
+export const MAX_FAULTY_FIELDS = 50
+
+/** Faults after which a loop is not followed further. One field often has several. */
+export const MAX_LOOP_FAULTS = 1000
+
+/**
+ * CEL cost units for explaining one finding, a few tens of milliseconds. The explanation goes on
+ * where the validation stopped at its first failure, so the validation's cost does not bound it.
+ */
+export const MAX_BLAME_COST = 200_000
+
+/** Fixes per kind whose stored value is remembered. A policy library has a few dozen. */
+export const MAX_REMEMBERED_FIXES = 1000
+
+/** Faults among alternatives that are still searched for guards, which compares them in pairs. */
+export const MAX_WEIGHED_DEMANDS = 64

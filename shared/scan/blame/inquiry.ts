@@ -1,0 +1,108 @@
+import type { Program } from '../../cel/run/program.ts'
+import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
+import { CelError, type CelResult, isMap, mapEntries } from '../../cel/values.ts'
+import { activationOf, type ExpressionInput } from '../../chain/expressions/activation.ts'
+import { plannerOf } from '../../chain/expressions/compile.ts'
+import { MAX_BLAME_COST } from '../../limits/blame.ts'
+import {
+  type Blame,
+  derivedFrom,
+  fieldsOf,
+  originUnder,
+  TracedField,
+  type ValueOrigin,
+} from './origin.ts'
+import { type LoopForm, READS, type Term } from './terms.ts'
+
+/** What all inquiries into one policy share. */
+export interface InquirySetup {
+  minor: number
+  variables: readonly NamedProgram[]
+  /** Handed in because conditions and values contain each other. */
+  explain(inquiry: Inquiry, term: Term, wanted: boolean): Blame | undefined
+}
+
+const EXHAUSTED = new CelError('the explanation is too costly')
+
+/** Evaluates the terms of a validation on one object, within one budget. */
+export class Inquiry {
+  readonly root: TracedField
+  /** Of loop variables by their name, and of the policy's variables by their term. */
+  readonly origins = new Map<string | Term, ValueOrigin>()
+  readonly #setup: InquirySetup
+  readonly #activation: Record<string, unknown>
+  readonly #options = { budget: { limit: MAX_BLAME_COST, spent: 0 } }
+  readonly #quotable: number
+
+  constructor(setup: InquirySetup, input: ExpressionInput) {
+    this.#setup = setup
+    this.root = new TracedField(input.request.object)
+    this.#quotable = input.params?.kind === 'Secret' ? 0 : READS.params
+    this.#activation = activationOf(input, false)
+    if (setup.variables.length > 0) {
+      this.#activation.variables = new Variables(setup.variables, this.#activation)
+    }
+  }
+
+  get isExhausted(): boolean {
+    return this.#options.budget.spent > MAX_BLAME_COST
+  }
+
+  /** Counts work besides evaluation. False once the budget is spent. */
+  spend(cost: number): boolean {
+    this.#options.budget.spent += cost
+    return !this.isExhausted
+  }
+
+  evaluate(term: Term): CelResult {
+    if (!this.spend(1)) return EXHAUSTED
+    term.program ??= this.#plan(term)
+    const result = term.program.evaluate(this.#activation, this.#options)
+    if (result.kind === 'value') return result.value
+    if (result.code === 'cost') this.spend(MAX_BLAME_COST)
+    return new CelError(result.message)
+  }
+
+  /** Undefined if the term has the wanted value, or there is no budget left to tell. */
+  explain(term: Term, wanted: boolean): Blame | undefined {
+    if (!this.spend(1)) return undefined
+    const blame = this.#setup.explain(this, term, wanted)
+    this.spend(blame?.demands.length ?? 0)
+    return blame
+  }
+
+  /** True if the policy prescribes the term's value, and that value may be written into a file. */
+  isPrescribed(term: Term): boolean {
+    return (term.reads & ~this.#quotable) === 0
+  }
+
+  bind(name: string, value: CelResult, origin: ValueOrigin): void {
+    this.#activation[name] = value
+    this.origins.set(name, origin)
+  }
+
+  /** Binds a loop's variables to each item of its range, for as long as `visit` returns true. */
+  each(
+    loop: LoopForm,
+    range: CelResult,
+    origin: ValueOrigin,
+    visit: (key: CelResult) => boolean,
+  ): void {
+    if (range instanceof CelError) return
+    const isList = Array.isArray(range)
+    for (const [key, value] of isList ? range.entries() : isMap(range) ? mapEntries(range) : []) {
+      const item = originUnder(origin, key)
+      if (isList && loop.key) this.bind(loop.key, key, derivedFrom([]))
+      // A key stands for its entry, but is not the entry's value.
+      if (!isList) this.bind(loop.key ?? loop.item, key, derivedFrom(fieldsOf(item)))
+      if (isList || loop.key) this.bind(loop.item, value, item)
+      if (!this.spend(1) || !visit(key)) return
+    }
+  }
+
+  #plan({ node }: Term): Program {
+    const planned = plannerOf(this.#setup.minor)({ source: '', type: 'dyn', ast: node, needs: [] })
+    if (!planned.ok) throw new RangeError(planned.message)
+    return planned.program
+  }
+}

@@ -1,0 +1,154 @@
+import { BINARY } from '../../cel/run/call.ts'
+import { equals } from '../../cel/run/equality.ts'
+import { CelError, type CelResult, isMap, Optional } from '../../cel/values.ts'
+import { allOf, BLOCKED, blameOn, undecided } from './demands.ts'
+import type { Inquiry } from './inquiry.ts'
+import {
+  type Blame,
+  fieldsOf,
+  fieldsOfAll,
+  isUnset,
+  originUnder,
+  sourcesOf,
+  type TracedItem,
+  type ValueOrigin,
+} from './origin.ts'
+import { READS, type Term, type TermForm } from './terms.ts'
+import { computed, originOf } from './trace.ts'
+
+type Comparison = Extract<TermForm, { type: 'compare' }>
+
+/** Tells `key in map` from `item in list` when the field is not set. */
+const MAPS = new Set<unknown>(
+  'labels annotations matchLabels nodeSelector data limits requests'.split(' '),
+)
+
+/** Blames a condition that is not made of others, and whose `result` is not the wanted one. */
+export function blameTest(inquiry: Inquiry, term: Term, wanted: boolean, result: CelResult): Blame {
+  const { form } = term
+  switch (form.type) {
+    case 'has':
+      return presence(originUnder(originOf(inquiry, form.of), form.key), wanted)
+    case 'hasValue':
+      return presence(originOf(inquiry, form.of), wanted)
+    case 'in':
+      return (
+        membership(inquiry, form.left, form.right, wanted) ??
+        blameValue(computed(inquiry, term), wanted, result)
+      )
+    case 'compare': {
+      const isPositive = wanted !== (form.operator === '_!=_')
+      return (
+        comparison(inquiry, form, wanted) ?? blameValue(computed(inquiry, term), isPositive, result)
+      )
+    }
+    default: {
+      const origin = originOf(inquiry, term)
+      return assignment(origin, wanted) ?? blameValue(origin, wanted, result)
+    }
+  }
+}
+
+/** Blames every field that went into a result, but for a missing key only those that are missing. */
+export function blameValue(origin: ValueOrigin, isPositive: boolean, result: CelResult): Blame {
+  const fields = fieldsOf(origin)
+  const lacksKey = result instanceof CelError && result.message.includes('no such key')
+  return blameOn(lacksKey ? fields.filter(isUnset) : fields, isPositive ? 'meet' : 'avoid')
+}
+
+/** Blames items for being in a computed list. */
+export function blameItems(items: readonly TracedItem[]): Blame {
+  return allOf(
+    items.map(({ origin, exclusion }) =>
+      exclusion?.isBlocked === false ? exclusion : blameOn(fieldsOf(origin), 'avoid'),
+    ),
+  )
+}
+
+function presence(origin: ValueOrigin, wanted: boolean): Blame {
+  if (wanted || origin.type !== 'field')
+    return blameOn(fieldsOf(origin), wanted ? 'meet' : 'absent')
+  // `!has(a.b)` also fails if there is no `a`.
+  return blameOn([origin.firstMissing], 'absent', { type: 'remove' })
+}
+
+function assignment(origin: ValueOrigin, value: CelResult | undefined): Blame | undefined {
+  if (origin.type !== 'field') return undefined
+  if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean')
+    return undefined
+  return blameOn(fieldsOf(origin), value ? 'meet' : 'avoid', { type: 'set', value })
+}
+
+function comparison(
+  inquiry: Inquiry,
+  { operator, left, right }: Comparison,
+  wanted: boolean,
+): Blame | undefined {
+  const [subject, standard] = left.reads & READS.fields ? [left, right] : [right, left]
+  if (standard.reads & READS.fields) return undefined
+  const given = inquiry.evaluate(standard)
+  if (given instanceof CelError) return BLOCKED
+  const order = BINARY[operator]
+  const mustEqual = order === undefined && wanted === (operator === '_==_')
+  const { form } = resolved(subject)
+  if (form.type === 'size' && typeof given === 'number') {
+    return count(originOf(inquiry, form.of), given, (size) => {
+      if (order === undefined) return (size === given) === mustEqual
+      return (subject === left ? order(size, given) : order(given, size)) === wanted
+    })
+  }
+  if (order !== undefined || !inquiry.isPrescribed(standard)) return undefined
+  if (typeof given === 'boolean') return inquiry.explain(subject, given === mustEqual)
+  if (Array.isArray(given) && given.length === 0) {
+    return count(originOf(inquiry, subject), 0, (size) => (size === 0) === mustEqual)
+  }
+  const value = given instanceof Optional ? given.value : given
+  if (typeof value === 'boolean') return assignment(originOf(inquiry, subject), value === mustEqual)
+  return mustEqual ? assignment(originOf(inquiry, subject), value) : undefined
+}
+
+function resolved(term: Term): Term {
+  return term.form.type === 'variable' ? resolved(term.form.of) : term
+}
+
+/** A filtered list that is too long is the fault of its items; any other, of the list. */
+function count(
+  list: ValueOrigin,
+  bound: number,
+  allows: (size: number) => boolean,
+): Blame | undefined {
+  const mustBeEmpty = bound <= 1 && allows(0) && !allows(1) && !allows(2)
+  if (list.type === 'field' && mustBeEmpty) return blameOn(fieldsOf(list), 'absent')
+  if (list.type !== 'list') return undefined
+  const isTooLong = allows(0) || list.items.length > bound
+  if (!isTooLong || !list.items.some(({ exclusion }) => exclusion))
+    return blameOn(sourcesOf(list), 'meet')
+  return mustBeEmpty ? blameItems(list.items) : undecided(blameItems(list.items))
+}
+
+function membership(
+  inquiry: Inquiry,
+  member: Term,
+  holder: Term,
+  wanted: boolean,
+): Blame | undefined {
+  const all = inquiry.evaluate(holder)
+  const own = originOf(inquiry, member)
+  if ((holder.reads & READS.fields) === 0) {
+    const isOnlyChoice = wanted && Array.isArray(all) && all.length === 1
+    return isOnlyChoice && inquiry.isPrescribed(holder) ? assignment(own, all[0]) : undefined
+  }
+  const value = inquiry.evaluate(member)
+  if (value instanceof CelError) return undefined
+  const origin = originOf(inquiry, holder)
+  if (Array.isArray(all)) {
+    const sources = sourcesOf(origin)
+    if (wanted)
+      return sources.length > 0 ? blameOn([...fieldsOf(own), ...sources], 'meet') : undefined
+    const found = all.flatMap((item, i) => (equals(item, value) ? [originUnder(origin, i)] : []))
+    return blameOn(fieldsOfAll([own, ...found]), 'avoid')
+  }
+  const isKeyed =
+    all instanceof CelError ? origin.type === 'field' && MAPS.has(origin.step) : isMap(all)
+  return isKeyed ? presence(originUnder(origin, value), wanted) : undefined
+}
