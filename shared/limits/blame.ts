@@ -15,3 +15,12 @@ export const MAX_REMEMBERED_FIXES = 1000
 
 /** Faults among alternatives that are still searched for guards, which compares them in pairs. */
 export const MAX_WEIGHED_DEMANDS = 64
+
+/** Explanations remembered per validation and parameter object. Most manifests fail alike. */
+export const MAX_REMEMBERED_BLAMES = 256
+
+/** Characters of an object that may identify a remembered explanation: ten long image references. */
+export const MAX_FOOTPRINT_TEXT = 2048
+
+/** Fields that one value may stand for. Each nested condition can double them. */
+export const MAX_FOOTPRINT_PARTS = 64

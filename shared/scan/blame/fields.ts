@@ -1,13 +1,16 @@
+import type { ServedKind } from '../../chain/catalog.ts'
 import type { ExpressionInput } from '../../chain/expressions/activation.ts'
+import type { AdmissionExpression } from '../../chain/expressions/compile.ts'
 import type { PolicyPrograms } from '../../chain/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
-import { MAX_FAULTY_FIELDS } from '../../limits/blame.ts'
+import { MAX_FAULTY_FIELDS, MAX_FOOTPRINT_TEXT, MAX_REMEMBERED_BLAMES } from '../../limits/blame.ts'
 import type { FaultyField } from '../report.ts'
 import { ranked } from './demands.ts'
 import { explain } from './explain.ts'
 import { isHarmless, withFix } from './fixes.ts'
+import { type Footprint, footprintOf } from './footprint.ts'
 import { Inquiry, type InquirySetup } from './inquiry.ts'
-import { PolicyTerms, type Term } from './terms.ts'
+import { PolicyTerms, READS, type Term } from './terms.ts'
 
 interface FailedValidation {
   programs: PolicyPrograms
@@ -16,7 +19,17 @@ interface FailedValidation {
   input: ExpressionInput
 }
 
+/** What is worked out once for a validation, when it first fails. */
+interface BlamePlan {
+  setup: InquirySetup
+  term: Term
+  footprint: Footprint | undefined
+  /** By parameter object, then by what the validation reads of the object. */
+  answers: WeakMap<object, Map<string, { kind: ServedKind; fields: readonly FaultyField[] }>>
+}
+
 const setups = new WeakMap<PolicyPrograms, InquirySetup & { terms: PolicyTerms }>()
+const plans = new WeakMap<AdmissionExpression, BlamePlan>()
 
 /**
  * The fields of the request's object that make a validation fail, most relevant first. If all of
@@ -24,10 +37,10 @@ const setups = new WeakMap<PolicyPrograms, InquirySetup & { terms: PolicyTerms }
  */
 export function faultyFields({ programs, index, input }: FailedValidation): FaultyField[] {
   const { object } = input.request
+  const validation = programs.validations[index]
   try {
-    const setup = setupOf(programs)
-    const term = setup.terms.of(programs.validations[index])
-    return term && object ? fieldsFor(setup, term, input, object) : []
+    const plan = validation && (plans.get(validation) ?? newPlan(programs, validation))
+    return plan && object ? rememberedFields(plan, input, object).slice() : []
   } catch (thrown) {
     // Variables can nest deeper than the stack. The finding stands without its fields.
     if (thrown instanceof RangeError) return []
@@ -49,9 +62,37 @@ function setupOf(programs: PolicyPrograms) {
   return setup
 }
 
+function newPlan(programs: PolicyPrograms, validation: AdmissionExpression): BlamePlan | undefined {
+  const setup = setupOf(programs)
+  const term = setup.terms.of(validation)
+  if (term === undefined) return undefined
+  const plan = { setup, term, footprint: footprintOf(term), answers: new WeakMap() }
+  plans.set(validation, plan)
+  return plan
+}
+
+/** Objects that look the same to a validation share one explanation. */
+function rememberedFields(
+  plan: BlamePlan,
+  input: ExpressionInput,
+  object: JsonObject,
+): readonly FaultyField[] {
+  const text = plan.footprint?.textOf(object)
+  if (text === undefined || text.length > MAX_FOOTPRINT_TEXT) return fieldsFor(plan, input, object)
+  const { kind } = input.matched
+  const params = (plan.term.reads & READS.params && input.params) || plan
+  const answers = plan.answers.get(params)
+  const key = kind.gvk.kind + text
+  const known = answers?.get(key)
+  if (known?.kind === kind) return known.fields
+  const fields = fieldsFor(plan, input, object)
+  if (answers && answers.size < MAX_REMEMBERED_BLAMES) answers.set(key, { kind, fields })
+  else plan.answers.set(params, new Map([[key, { kind, fields }]]))
+  return fields
+}
+
 function fieldsFor(
-  setup: InquirySetup,
-  term: Term,
+  { setup, term }: BlamePlan,
   input: ExpressionInput,
   object: JsonObject,
 ): FaultyField[] {

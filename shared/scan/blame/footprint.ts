@@ -1,0 +1,127 @@
+import { getOwn, isJsonObject, type JsonValue, stringifyJson } from '../../json.ts'
+import { MAX_FOOTPRINT_PARTS } from '../../limits/blame.ts'
+import { type LoopForm, READS, type Term } from './terms.ts'
+
+/** The parts of a value that an expression can read, whichever way its conditions turn out. */
+export class Footprint {
+  isWhole = false
+  readonly #fields: { key: string; part: Footprint }[] = []
+  #items: Footprint | undefined
+
+  field(key: string): Footprint {
+    const known = this.#fields.find((each) => each.key === key)
+    if (known) return known.part
+    const part = new Footprint()
+    this.#fields.push({ key, part })
+    return part
+  }
+
+  /** Every item of a list, or every entry of a map. */
+  items(): Footprint {
+    this.#items ??= new Footprint()
+    return this.#items
+  }
+
+  /** Two values have the same text only if the expression cannot tell them apart. */
+  textOf(value: JsonValue | undefined): string {
+    if (value === undefined) return '-'
+    if (typeof value === 'string') return `'${value.length}:${value}`
+    const items = this.#items
+    if (Array.isArray(value) && !this.isWhole) {
+      let text = '['
+      for (const item of value) text += items?.textOf(item) ?? '-'
+      return `${text}]`
+    }
+    if (this.isWhole || !isJsonObject(value)) return `=${stringifyJson(value)};`
+    let text = '{'
+    for (const { key, part } of this.#fields) text += part.textOf(getOwn(value, key))
+    if (items)
+      for (const key of Object.keys(value)) text += items.textOf(key) + items.textOf(value[key])
+    return `${text}}`
+  }
+}
+
+/** What a condition reads of the object. Undefined if that is all of it, or it reads the request. */
+export function footprintOf(term: Term): Footprint | undefined {
+  if (term.reads & READS.request) return undefined
+  const survey = new Survey()
+  survey.consume(term)
+  return survey.root.isWhole ? undefined : survey.root
+}
+
+class Survey {
+  readonly root = new Footprint()
+  readonly #named = new Map<string | Term, readonly Footprint[]>()
+
+  /** For a value that goes into a function, which may look at all of it. */
+  consume(term: Term | undefined): [] {
+    for (const part of term ? this.#parts(term) : []) part.isWhole = true
+    return []
+  }
+
+  /** The parts that a term's value may be, or whose items it may hold. */
+  #parts(term: Term): readonly Footprint[] {
+    if ((term.reads & READS.fields) === 0) return []
+    const { form } = term
+    switch (form.type) {
+      case 'object':
+        return [this.root]
+      case 'select':
+        return this.#fields(form.of, form.key)
+      case 'has':
+        this.#fields(form.of, form.key)
+        return []
+      case 'index': {
+        const { node } = form.right
+        if (node.k === 'const' && 'string' in node.value)
+          return this.#fields(form.left, node.value.string)
+        this.consume(form.right)
+        return this.#parts(form.left).map((part) => part.items())
+      }
+      case 'local':
+        return this.#named.get(form.name) ?? []
+      case 'variable': {
+        const parts = this.#named.get(form.of) ?? this.#parts(form.of)
+        this.#named.set(form.of, parts)
+        return parts
+      }
+      case 'choice':
+        this.consume(form.condition)
+        return this.#either(form.ifTrue, form.ifFalse)
+      case 'add':
+      case 'fallback':
+        return this.#either(form.left, form.right)
+      case 'all':
+      case 'exists':
+      case 'one':
+      case 'collect':
+        return this.#loop(form)
+      default:
+        // The operands of `transformMap` leave out its body.
+        if (form.type === 'other' && term.node.k === 'fold') this.root.isWhole = true
+        return term.operands.flatMap((operand) => this.consume(operand))
+    }
+  }
+
+  #fields(holder: Term, key: string): Footprint[] {
+    return this.#parts(holder).map((part) => part.field(key))
+  }
+
+  #either(a: Term, b: Term): Footprint[] {
+    const parts = new Set([...this.#parts(a), ...this.#parts(b)])
+    if (parts.size <= MAX_FOOTPRINT_PARTS) return [...parts]
+    this.root.isWhole = true
+    return []
+  }
+
+  #loop({ range, item, predicate, element }: LoopForm): readonly Footprint[] {
+    const lists = this.#parts(range)
+    this.#named.set(
+      item,
+      lists.map((part) => part.items()),
+    )
+    this.consume(predicate)
+    const isFilter = element?.form.type === 'local' && element.form.name === item
+    return isFilter ? lists : this.consume(element)
+  }
+}
