@@ -119,7 +119,8 @@ function unchanged(request: AdmissionRequest, kept: readonly JsonPatchOperation[
   })
 }
 
-function withPatches(
+/** The request with a patched object; the same request if there is no patch. */
+export function withPatches(
   request: AdmissionRequest,
   patches: readonly JsonPatchOperation[],
 ): AdmissionRequest {

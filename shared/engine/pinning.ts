@@ -80,7 +80,7 @@ function byPolicy(
  * Resolves with each policy's logins until one succeeds; every policy then verifies that digest
  * with its own. Throws the first error.
  */
-async function digestOf(
+export async function digestOf(
   image: string,
   policies: readonly CompiledPolicy[],
   inquiry: Inquiry,

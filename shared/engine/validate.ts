@@ -83,7 +83,7 @@ async function validate(
  * judgement of its Pods, and an update without a new image to the policies that read what it
  * changes.
  */
-async function policiesToJudge(
+export async function policiesToJudge(
   selected: readonly PreparedPolicy[],
   view: RequestView,
   {

@@ -2,7 +2,13 @@ import type { Config } from '#functions/deployment/config.ts'
 import { createContextPorts } from '#functions/platform/cluster-access.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
 import { createLive } from '#functions/platform/live.ts'
-import { type EnvVars, kmsFrom, type Platform, vaultFrom } from '#functions/platform/ports.ts'
+import {
+  type EnvVars,
+  kmsFrom,
+  missingVariables,
+  type Platform,
+  vaultFrom,
+} from '#functions/platform/ports.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/facts/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -50,13 +56,13 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
     awsCredentials: async () =>
       (await import('#functions/platform/kms/aws.ts')).defaultAwsCredentials(),
   }
+  const http = config && !offline ? createContextPorts(config, platform).http : undefined
   if (config !== undefined && !offline && !options.hasOwnLogins) {
     const registries = {
       ...config.registries,
       plainHttp: [...config.registries.plainHttp, ...plainHttp],
     }
     const live = createLive({ ...config, registries }, platform, kmsFrom(platform))
-    const { http } = createContextPorts(config, platform)
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
   const logins = offline ? ANONYMOUS : await readDockerLogins(env)
@@ -83,7 +89,20 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
       revocation: { fetch, allowedHosts: config?.revocation?.allow ?? [] },
     }),
   }
-  return { live, notes: logins.notes }
+  return { live, notes: logins.notes, ...(http !== undefined && { http }) }
+}
+
+/** Clients with the logins of a config, or with the user's own if its variables are not all set. */
+export async function projectClients(
+  options: Pick<TestClientOptions, 'fetch' | 'env' | 'offline'> & { config: Config },
+  isConfigured: boolean,
+): Promise<TestClients> {
+  const missing = options.offline ? [] : missingVariables(options.config, options.env)
+  const hasOwnLogins = !isConfigured || missing.length > 0
+  const clients = await liveFor({ ...options, hasOwnLogins, plainHttp: [], now: Date.now })
+  if (missing.length === 0) return clients
+  const note = `${missing.join(', ')} not set: registries are asked with your Docker logins`
+  return { ...clients, notes: [note, ...clients.notes] }
 }
 
 /** The AWS region and Vault address from the environment, as `countersign verify` reads them. */

@@ -1,26 +1,14 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { LabelSelector } from '#shared/policy/types.ts'
+import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
 import type { ReviewPluginSetup } from './image-review.ts'
 import type { SetupOptions } from './options.ts'
-
-/** Whoever can label a namespace can take it out of image verification; that is what the label is for. */
-const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
-const SYSTEM_NAMESPACES = ['kube-node-lease', 'kube-system']
-
-/** Excludes the namespaces that must keep working while the functions are down. */
-export const SAFE_NAMESPACES: LabelSelector = {
-  matchExpressions: [
-    { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: SYSTEM_NAMESPACES },
-    { key: BREAK_GLASS_LABEL, operator: 'DoesNotExist' },
-  ],
-}
 
 /** Warnings for the operator about what bypasses the webhooks and what fails open. */
 export function safetyNotes(
   { safeSelectors, forceIgnore, imagePolicy }: SetupOptions,
   { webhooks, imageReview, mode }: ClusterConfig,
 ): string[] {
-  const system = SYSTEM_NAMESPACES.join(' and ')
+  const system = UNVERIFIED_NAMESPACES.join(' and ')
   const notes = [
     safeSelectors
       ? `nothing in ${system}, and nothing in namespaces with the label ${BREAK_GLASS_LABEL}, is verified: keep the right to label namespaces to few`

@@ -45,7 +45,7 @@ export async function addsNoImage(
  * The matching policies of every webhook. All webhooks must agree on whether an update adds an
  * image, or one would restore the annotations that another has just replaced.
  */
-async function ofAllWebhooks(
+export async function ofAllWebhooks(
   request: AdmissionRequest,
   call: EngineCall,
   { select }: Isolate,

@@ -216,7 +216,7 @@ export class RareCalls {
 }
 
 /** Host calls whose first argument is an image. All others are context calls. */
-const ABOUT_IMAGES: ReadonlySet<string> = new Set([
+export const ABOUT_IMAGES: ReadonlySet<string> = new Set([
   'verifyAttestationSignatures',
   'extractPayload',
   'getImageData',

@@ -105,7 +105,7 @@ export function warningsOf(findings: readonly Finding[]): string[] {
  * Shortens digests in a reason, where they would push the rest off the line. The image follows in
  * full, and the log has them all.
  */
-function withoutDigests(reason: string): string {
+export function withoutDigests(reason: string): string {
   return reason
     .replace(/@sha256:[0-9a-f]{64}/g, '')
     .replace(/(sha256[:-][0-9a-f]{7})[0-9a-f]{57}/g, '$1…')

@@ -4,9 +4,9 @@ import type { SimulationInput } from '#shared/chain/input/options.ts'
 import { TYPES_MINOR } from '#shared/chain/kinds/load.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyFault } from '#shared/policy/types.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
-import { STAND_IN_SETTINGS } from './image-settings.ts'
 
 const BASE_URL = 'https://countersign.invalid'
 

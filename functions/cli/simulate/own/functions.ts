@@ -3,7 +3,7 @@ import { compose } from '#functions/apps/compose.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { isThere } from '#functions/disk/write.ts'
 import { nodeHash } from '#functions/platform/hash-node.ts'
-import { missingVariables, type Platform } from '#functions/platform/ports.ts'
+import type { Platform } from '#functions/platform/ports.ts'
 import { trustingFetch } from '#functions/platform/trusting-fetch.ts'
 import type { Answerer } from '#shared/chain/answerer.ts'
 import { stringifyJson } from '#shared/json.ts'
@@ -12,7 +12,7 @@ import type { FetchPort } from '#shared/ports.ts'
 import { badInput } from '../../common/faults.ts'
 import type { Io } from '../../common/io.ts'
 import { layoutFetch } from '../../test/layouts.ts'
-import { liveFor, NO_FETCH } from '../../test/live.ts'
+import { NO_FETCH, projectClients } from '../../test/live.ts'
 import { ownRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
@@ -78,19 +78,10 @@ async function composed(
   ports: FunctionPorts,
   { options: { offline = false }, notes }: SimulateSession,
 ): Promise<PhaseApps> {
-  const { config } = deployment
-  const missing = offline ? [] : missingVariables(config, ports.env)
-  if (missing.length > 0)
-    notes.add(`${missing.join(', ')} not set: registries are asked with your Docker logins`)
-  const hasOwnLogins = !isConfigured || missing.length > 0
-  const clients = await liveFor({
-    ...ports,
-    config,
-    offline,
-    hasOwnLogins,
-    plainHttp: [],
-    now: Date.now,
-  })
+  const clients = await projectClients(
+    { ...ports, config: deployment.config, offline },
+    isConfigured,
+  )
   for (const note of clients.notes) notes.add(note)
   const platform: Platform = {
     ...ports,

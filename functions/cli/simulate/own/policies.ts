@@ -1,15 +1,13 @@
 import { readPolicyFiles } from '#functions/config/policy-files.ts'
 import { identityOf } from '#shared/chain/input/cluster.ts'
+import { compileImagePolicies } from '#shared/chain/input/image-policies.ts'
 import { isImagePolicy, readObjects } from '#shared/chain/input/objects.ts'
 import type { InputObject } from '#shared/chain/source.ts'
 import type { Simulation } from '#shared/chain/types.ts'
-import { stringifyJson } from '#shared/json.ts'
-import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { badInput, refuseFaults } from '../../common/faults.ts'
 import type { GivenObjects } from '../files.ts'
-import { placeText } from '../text/sheet.ts'
 
 /** Throws `CONFIG_INVALID` if nothing is left to submit. */
 export function withoutImagePolicies({ manifests, old, cluster }: GivenObjects): GivenObjects {
@@ -33,18 +31,9 @@ export async function compileTogether(
     .flatMap(({ file, text }) => readObjects(file, text).objects)
     .filter(isImagePolicy)
   const byIdentity = new Map([...own, ...given].map((each) => [identityOf(each.object), each]))
-  const texts = [...byIdentity].map(([name, { object }]) => ({ name, text: stringifyJson(object) }))
-  const { policies, faults } = await loadPolicies(texts, options)
-  refuseFaults(
-    faults.map(({ file, path, message }) => ({
-      message: path === '' ? message : `${path}: ${message}`,
-      place: byIdentity.get(file)?.locate?.(path),
-    })),
-  )
-  return policies.map((policy) => {
-    const place = byIdentity.get(policy.source.replace(/:\d+$/, ''))?.locate?.('')
-    return { ...policy, source: placeText(place) }
-  })
+  const { policies, faults } = await compileImagePolicies([...byIdentity.values()], options)
+  refuseFaults(faults)
+  return policies
 }
 
 /** Generated webhooks stand in no file, so their steps point at the policy that they speak for. */

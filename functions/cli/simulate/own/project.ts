@@ -1,13 +1,10 @@
 import { existsSync } from 'node:fs'
 import { DEFAULT_CONFIG, readConfig } from '#functions/config/files.ts'
-import { parseConfig } from '#functions/config/parse.ts'
-import { policyOptionsOf, STAND_IN } from '#functions/config/policy-settings.ts'
-import { loadTrust } from '#functions/config/trust/store.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
-import { nameOf, objectAt, stringAt } from '#shared/chain/fields.ts'
+import { objectAt } from '#shared/chain/fields.ts'
 import { isImagePolicy } from '#shared/chain/input/objects.ts'
 import type { InputObject } from '#shared/chain/source.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -15,7 +12,6 @@ import { parseJson } from '#shared/json.ts'
 import { clusterNamed, readDeployment } from '../../common/deployment.ts'
 import { badInput } from '../../common/faults.ts'
 import { hashOf } from '../../common/token.ts'
-import { kmsSettingsOf } from '../../test/live.ts'
 import { defaultWebhooks } from '../../webhooks/setup.ts'
 import { targetOf } from '../../webhooks/target.ts'
 import { minorOf } from '../../webhooks/version.ts'
@@ -24,6 +20,7 @@ import type { SimulateSession } from '../options.ts'
 import { builtDeployment } from './bundles.ts'
 import { LOCAL_TOKEN } from './local.ts'
 import { compileTogether } from './policies.ts'
+import { bareConfig, granting } from './settings.ts'
 
 /** Countersign's part in a simulation. */
 export interface SimulatedProject {
@@ -106,45 +103,16 @@ async function deploymentAt(
   )
 }
 
-/** Without a config, keys are found through the environment, and any login may be named. */
 async function bareDeployment(
   given: readonly InputObject[],
   { io, options }: SimulateSession,
 ): Promise<Deployment> {
-  const { region } = kmsSettingsOf(io.env)
-  const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
-  const { registries: _, ...policyOptions } = policyOptionsOf(
-    config,
-    await loadTrust([], '.', Date.now()),
-    Date.now(),
-  )
+  const { config, policyOptions } = await bareConfig(io.env)
   const defaultNamespace = options.namespace ?? 'default'
   return hashed(
     config,
     await compileTogether(undefined, given, { ...policyOptions, defaultNamespace }),
   )
-}
-
-/** A cluster that lists its policies or exceptions gets the given ones too. */
-function granting(
-  given: readonly InputObject[],
-  cluster: ClusterConfig,
-  namespace = 'default',
-): ClusterConfig {
-  const keysOf = (isException: boolean) =>
-    given
-      .filter(({ object }) => (object.kind === 'PolicyException') === isException)
-      .map(({ object }) =>
-        object.kind === 'ImageValidatingPolicy'
-          ? nameOf(object)
-          : `${stringAt(object, 'metadata', 'namespace') || namespace}/${nameOf(object)}`,
-      )
-  const { policies, exceptions } = cluster
-  return {
-    ...cluster,
-    ...(policies && { policies: [...policies, ...keysOf(false)] }),
-    ...(exceptions && { exceptions: [...exceptions, ...keysOf(true)] }),
-  }
 }
 
 /** False for a placeholder. */

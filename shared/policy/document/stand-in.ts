@@ -1,4 +1,4 @@
-import type { LoadOptions } from '#shared/policy/document/options.ts'
+import type { LoadOptions } from './options.ts'
 
 /** The least that loads as a trusted root: one log, whose private key was thrown away. */
 const TRUSTED_ROOT = JSON.stringify({
@@ -19,8 +19,8 @@ const TRUSTED_ROOT = JSON.stringify({
 })
 
 /**
- * Stands in for countersign.yaml, so that a good policy shows no fault for want of one. The page
- * verifies no signature, so none of these values reaches a verdict.
+ * Stands in for countersign.yaml, so that a good policy shows no fault for want of one. Only for
+ * callers that verify no signature, so that none of these values reaches a verdict.
  */
 export const STAND_IN_SETTINGS: LoadOptions = {
   kmsRegion: 'us-east-1',

@@ -1,0 +1,36 @@
+import { stringifyJson } from '../../json.ts'
+import { loadPolicies } from '../../policy/compile/load.ts'
+import type { LoadOptions } from '../../policy/document/options.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import { nameOf, stringAt } from '../fields.ts'
+import type { InputFault, InputObject } from '../source.ts'
+
+export function isException({ object }: InputObject): boolean {
+  return object.kind === 'PolicyException'
+}
+
+/** How a config names an image policy or an exception: `name` or `namespace/name`. */
+export function imagePolicyKey({ object }: InputObject, namespace = 'default'): string {
+  if (object.kind === 'ImageValidatingPolicy') return nameOf(object)
+  return `${stringAt(object, 'metadata', 'namespace') || namespace}/${nameOf(object)}`
+}
+
+/** Compiles image policies and exceptions that are read already. Those with faults are left out. */
+export async function compileImagePolicies(
+  inputs: readonly InputObject[],
+  options: LoadOptions,
+): Promise<{ policies: CompiledPolicy[]; faults: InputFault[] }> {
+  const byName = new Map(inputs.map((input, index) => [`document ${index + 1}`, input]))
+  const files = [...byName].map(([name, { object }]) => ({ name, text: stringifyJson(object) }))
+  const { policies, faults } = await loadPolicies(files, options)
+  return {
+    policies: policies.map((policy) => {
+      const place = byName.get(policy.source.replace(/:\d+$/, ''))?.locate?.('')
+      return { ...policy, source: place === undefined ? '' : `${place.file}:${place.line}` }
+    }),
+    faults: faults.map(({ file, path, message }) => ({
+      message: path === '' ? message : `${path}: ${message}`,
+      place: byName.get(file)?.locate?.(path),
+    })),
+  }
+}
