@@ -39,9 +39,12 @@ export interface ScanPorts {
   now: number
   /**
    * Called once, with the image policies and PolicyExceptions of the input, which may be none.
+   * `namespace` is for those that name none.
    * Undefined if there is no image policy. The default asks no registry.
    */
-  images?: ((documents: readonly InputObject[]) => Promise<ImageJudge | undefined>) | undefined
+  images?:
+    | ((documents: readonly InputObject[], namespace?: string) => Promise<ImageJudge | undefined>)
+    | undefined
   /** Awaited between objects, so it can let other work run, or end the scan by throwing. */
   progress?: ((done: { objects: number; files: number }) => void | Promise<void>) | undefined
 }
