@@ -1,0 +1,161 @@
+import { evaluateAll, type Finding } from '../../engine/evaluation.ts'
+import { attestorsOf } from '../../engine/facts/call-parts.ts'
+import { withoutDigests } from '../../engine/messages/reporting.ts'
+import { MAX_PROBED_IMAGES } from '../../limits/scan-images.ts'
+import type { PartialExemption } from '../../policy/exemption.ts'
+import { hasDigest } from '../../policy/images.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import type { RequestView } from '../../policy/request-view.ts'
+import { isNewImage } from '../../policy/update/new-images.ts'
+import type { DoubtingLedger, ImageDoubt, Watched } from './doubts.ts'
+import { withOneImage } from './fields.ts'
+import type { PinnedRequest } from './pinning.ts'
+import { mayCompareDigests, sourceOf } from './sources.ts'
+import type { EngineRun, ImageCheck } from './types.ts'
+
+/** One call of the validating webhook. */
+export interface Examination extends EngineRun, Pick<PinnedRequest, 'missing'> {
+  view: RequestView
+  ledger: DoubtingLedger
+}
+
+/** A policy that matches, with its exceptions for single images. */
+export interface AppliedImagePolicy {
+  prepared: PreparedPolicy
+  exemption: PartialExemption | undefined
+}
+
+/** Has the engine evaluate one policy. */
+export function evaluated(
+  { prepared, exemption }: AppliedImagePolicy,
+  { view, ledger, inquiry }: Examination,
+): Promise<Watched<Finding>> {
+  const exemptions = new Map(exemption && [[prepared, exemption]])
+  return ledger.watch(async () => {
+    const [finding] = await evaluateAll([prepared], view, { ledger, inquiry, exemptions })
+    if (finding === undefined) throw new TypeError('a policy without a finding')
+    return finding
+  })
+}
+
+/** The check that an evaluation amounts to; none if it passed for certain. */
+export function checkOf(check: string, { value, doubts }: Watched<Finding>): ImageCheck[] {
+  const open = value.status === 'error' ? doubts : doubts.filter(({ isGuess }) => isGuess)
+  if (open.length > 0) return unknownChecks(check, open)
+  return value.status === 'pass'
+    ? []
+    : [{ check, status: 'failed', message: value.message, images: [] }]
+}
+
+/** One check for each distinct cause. */
+export function unknownChecks(check: string, doubts: readonly ImageDoubt[]): ImageCheck[] {
+  return [...new Set(doubts.map(({ message }) => message))].map((message) => {
+    const images = doubts.flatMap((each) => (each.message === message && each.image) || [])
+    return { check, status: 'unknown', message, images: [...new Set(images)] }
+  })
+}
+
+/** A doubt for each of these images that has a stand-in digest. */
+export function digestDoubts(images: readonly string[], { ledger }: Examination): ImageDoubt[] {
+  return images.flatMap((image) => {
+    const message = ledger.unresolved.get(image)
+    return message === undefined ? [] : [{ message, image }]
+  })
+}
+
+/** The engine stops at the first check that does not pass, so this gives it one at a time. */
+export async function everyCheck(
+  applied: AppliedImagePolicy,
+  exam: Examination,
+): Promise<ImageCheck[]> {
+  const bare = { ...applied.prepared, validations: [], auditAnnotations: [] }
+  const start = await evaluated({ ...applied, prepared: bare }, exam)
+  if (start.value.status === 'error' || start.doubts.length > 0) return checkOf('images', start)
+  const checks = start.value.isUnpinned ? unpinned(start.value, exam) : []
+  const policy = { ...bare.policy, verifyDigest: false }
+  for (const [index, validation] of applied.prepared.validations.entries()) {
+    const prepared = { ...bare, policy, validations: [validation] }
+    checks.push(...(await validationChecks({ ...applied, prepared }, index, exam)))
+  }
+  return checks
+}
+
+function unpinned({ prepared, images }: Finding, { view, missing }: Examination): ImageCheck[] {
+  return images
+    .filter((image) => hasDigest(view, image) === false && isNewImage(prepared, view, image))
+    .map((image) => ({
+      check: 'validationConfigurations.verifyDigest',
+      status: 'failed',
+      message: missing.get(image) ?? `image ${image} does not have a digest`,
+      images: [image],
+    }))
+}
+
+async function validationChecks(
+  alone: AppliedImagePolicy,
+  index: number,
+  exam: Examination,
+): Promise<ImageCheck[]> {
+  const check = `validations[${index}]`
+  const result = await evaluated(alone, exam)
+  const checks = checkOf(check, result)
+  const [failed] = checks
+  if (failed?.status !== 'failed') return checks
+  const source = sourceOf(alone.prepared.policy, index)
+  const images = /image/i.test(source) ? await imagesAtFault(alone, result, exam) : []
+  const doubts = digestDoubts(images, exam)
+  const given = [
+    ...result.calls.map(({ answer }) => (answer.kind === 'value' ? answer.value : null)),
+    ...Object.values(alone.exemption?.variable ?? {}).flat(),
+  ]
+  const isOpen = doubts.length > 0 && mayCompareDigests(source, exam.view, given)
+  const certain = isOpen ? images.filter((image) => !exam.ledger.unresolved.has(image)) : images
+  // The engine's default message counts the validations that it was given.
+  const message = failed.message.replace(
+    /(?<=^CEL expression validation failed at index )0$/,
+    `${index}`,
+  )
+  const found = { ...failed, message: message + reasonsText(result, certain), images: certain }
+  if (!isOpen) return [found]
+  return certain.length === 0
+    ? unknownChecks(check, doubts)
+    : [found, ...unknownChecks(check, doubts)]
+}
+
+/** The images with which the validation also fails when the object has no other; else all. */
+async function imagesAtFault(
+  alone: AppliedImagePolicy,
+  { value, calls }: Watched<Finding>,
+  exam: Examination,
+): Promise<readonly string[]> {
+  if (value.status === 'error') {
+    return calls
+      .filter(({ answer }) => answer.kind === 'error')
+      .map(({ call }) => String(call.args[0]))
+  }
+  const { images } = value
+  const { request } = exam.view
+  if (request.object === null || images.length < 2 || images.length > MAX_PROBED_IMAGES)
+    return images
+  const failing: string[] = []
+  for (const image of images) {
+    const object = withOneImage(request.object, images, image)
+    const view = exam.ledger.viewOf({ ...request, object }, exam.view)
+    if ((await evaluated(alone, { ...exam, view })).value.status === 'fail') failing.push(image)
+  }
+  return failing.length > 0 ? failing : images
+}
+
+/** Why the signatures that this validation asked for did not verify. */
+function reasonsText({ value, calls }: Watched<Finding>, images: readonly string[]): string {
+  const wasAsked = ({ attestor, attestation }: Finding['reasons'][number]) =>
+    calls.some(
+      ({ call: { args } }) =>
+        attestation === (args.length > 2 ? args[1] : undefined) &&
+        attestorsOf(value.prepared.policy, args.at(-1))?.some((each) => each.attestor === attestor),
+    )
+  const texts = value.reasons
+    .filter((each) => images.includes(each.image) && wasAsked(each))
+    .map(({ attestor, reason }) => `attestor ${attestor}: ${withoutDigests(reason)}`)
+  return texts.length === 0 ? '' : ` (${[...new Set(texts)].join('; ')})`
+}

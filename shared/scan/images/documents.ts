@@ -1,0 +1,88 @@
+import { objectAt, objectsAt, stringAt, withFields } from '../../chain/fields.ts'
+import {
+  compileImagePolicies,
+  imagePolicyKey,
+  isException,
+} from '../../chain/input/image-policies.ts'
+import { isImagePolicy } from '../../chain/input/objects.ts'
+import type { InputFault, InputObject } from '../../chain/source.ts'
+import { canonicalJson } from '../../json.ts'
+import { isPolicyKind } from '../../policy/document/kinds.ts'
+import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'
+import type { ImageSettings } from './types.ts'
+
+const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
+
+interface LoadedDocuments {
+  /** With their autogen variants. */
+  policies: CompiledPolicy[]
+  /** The document of each, by key. */
+  written: Map<string, InputObject>
+  faults: InputFault[]
+}
+
+/** Compiles the policies that apply in the cluster. A document with a fault does not stop the others. */
+export async function loadDocuments(
+  documents: readonly InputObject[],
+  { load, now, cluster }: ImageSettings,
+): Promise<LoadedDocuments> {
+  const faults: InputFault[] = []
+  const distinct = (inputs: InputObject[]) =>
+    withoutDuplicates(inputs, load.defaultNamespace, faults)
+  const written = distinct(documents.filter((each) => !isException(each)))
+  const exceptions = distinct(documents.filter(exemptsImages))
+  const inputs = [...written.values(), ...exceptions.values()]
+  const compiled = await compileImagePolicies(inputs, { ...load, now, jsonMode: true })
+  const policies = compiled.policies.filter(
+    (each) => cluster?.policies?.includes(policyKey(each)) ?? true,
+  )
+  const keys = new Set(policyKeys(policies))
+  return {
+    policies,
+    written: new Map([...written].filter(([key]) => keys.has(key))),
+    faults: [...faults, ...compiled.faults],
+  }
+}
+
+function exemptsImages(input: InputObject): boolean {
+  return (
+    isException(input) &&
+    isImagePolicy(input) &&
+    stringAt(input.object, 'spec', 'evaluationMode') !== 'JSON' &&
+    objectsAt(input.object, 'spec', 'policyRefs').some((ref) => isPolicyKind(stringAt(ref, 'kind')))
+  )
+}
+
+/** Copies count once. Of different documents with one name none counts, and `faults` says so. */
+function withoutDuplicates(
+  inputs: readonly InputObject[],
+  namespace: string | undefined,
+  faults: InputFault[],
+): Map<string, InputObject> {
+  const byKey = new Map<string, InputObject>()
+  const contested = new Set<string>()
+  for (const input of inputs) {
+    const key = imagePolicyKey(input, namespace)
+    const first = byKey.get(key)
+    if (first === undefined) byKey.set(key, input)
+    else if (contentOf(first) !== contentOf(input)) {
+      contested.add(key)
+      const place = first.locate?.('metadata.name')
+      const other = place ? `the one at ${place.file}:${place.line}` : 'another of that name'
+      faults.push({
+        message: `${input.object.kind} ${key} differs from ${other}, so neither applies`,
+        place: input.locate?.('metadata.name'),
+      })
+    }
+  }
+  return new Map([...byKey].filter(([key]) => !contested.has(key)))
+}
+
+/** Annotations count, because some of them change how signatures are verified. */
+function contentOf({ object }: InputObject): string {
+  const annotations = objectAt(object, 'metadata', 'annotations')
+  return canonicalJson([
+    object.spec ?? null,
+    withFields(annotations, { [LAST_APPLIED]: undefined }),
+  ])
+}

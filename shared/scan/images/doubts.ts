@@ -1,0 +1,116 @@
+import type { AdmissionRequest } from '../../admission/types.ts'
+import type { HostAnswer, HostCall } from '../../cel/types.ts'
+import { CallLedger } from '../../engine/facts/ledger.ts'
+import { ABOUT_IMAGES } from '../../engine/facts/rare-calls.ts'
+import type { Pass } from '../../engine/facts/types.ts'
+import { FactSet } from '../../outcome/facts.ts'
+import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
+import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import type { EngineRun, UnresolvedImages } from './types.ts'
+
+export const NO_REGISTRY = 'needs the registry: use --images, or --registry FOLDER for a recording'
+const NO_HTTP = 'calls an HTTP service: use --images, with its host in http.allow of the config'
+const NO_USER = 'reads request.userInfo: name the user with --user and --group'
+
+/** Something that a cluster would have known, and the scan does not. */
+export interface ImageDoubt {
+  message: string
+  image?: string | undefined
+  /**
+   * Evaluation went on with a made-up value. Other doubts enter it as errors, which CEL drops only
+   * where they cannot change the result.
+   */
+  isGuess?: boolean
+}
+
+/** The result of some evaluation, and what it read from outside the manifest. */
+export interface Watched<T> {
+  value: T
+  doubts: ImageDoubt[]
+  calls: { call: HostCall; answer: HostAnswer }[]
+}
+
+export function missingNamespace(name = ''): string {
+  return `depends on Namespace ${name}, which is not given: add it to the input`
+}
+
+/** A ledger that tells the gaps in a scan's knowledge from the errors that a cluster would meet too. */
+export class DoubtingLedger extends CallLedger {
+  readonly #run: EngineRun
+  readonly unresolved: UnresolvedImages
+  #seen: Omit<Watched<never>, 'value'> = { doubts: [], calls: [] }
+
+  constructor(run: EngineRun, unresolved: UnresolvedImages) {
+    super(new FactSet(), { isSealed: () => false })
+    this.#run = run
+    this.unresolved = unresolved
+  }
+
+  /** Calls must not overlap. */
+  async watch<T>(work: () => T | Promise<T>): Promise<Watched<T>> {
+    this.#seen = { doubts: [], calls: [] }
+    const watched = { value: await work(), ...this.#seen }
+    this.#seen = { doubts: [], calls: [] }
+    return watched
+  }
+
+  /** A view on which reading an unknown user or Namespace raises a doubt. */
+  viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
+    const view = viewOf(request, before)
+    const activation = { ...view.activation }
+    if (!this.#run.asked.isUserKnown) {
+      onRead(Object(activation.request), 'userInfo', () =>
+        this.#seen.doubts.push({ message: NO_USER, isGuess: true }),
+      )
+    }
+    const { namespaceObject } = activation
+    activation.namespaceObject = () => {
+      if (view.namespace.state.status === 'unknown')
+        this.#seen.doubts.push({ message: missingNamespace(request.namespace) })
+      return typeof namespaceObject === 'function' ? namespaceObject() : namespaceObject
+    }
+    return { ...view, activation }
+  }
+
+  override answer(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
+    const image =
+      COUNTS.has(call.name) || ABOUT_IMAGES.has(call.name) ? String(call.args[0]) : undefined
+    // Whatever digest mutate adds to a tag, it is the one that the tag means.
+    if (call.name === TAG_CALL && this.unresolved.has(image ?? ''))
+      return { kind: 'value', value: true }
+    const unasked = this.#whyUnasked(call, image)
+    const answer: HostAnswer =
+      unasked === undefined ? super.answer(policy, call, pass) : { kind: 'error', message: unasked }
+    const { doubts, calls } = this.#seen
+    calls.push({ call, answer })
+    if (answer.kind === 'error' && (unasked !== undefined || this.#isUnanswered(call, image))) {
+      doubts.push({ message: answer.message, image })
+    }
+    const uncounted = pass.seen.find((each) => each.image === image)
+    if (uncounted !== undefined) doubts.push({ message: uncounted.error.message, image })
+    return answer
+  }
+
+  #whyUnasked({ name }: HostCall, image: string | undefined): string | undefined {
+    const { services } = this.#run.settings
+    if (image !== undefined) return services ? this.unresolved.get(image) : NO_REGISTRY
+    return name.startsWith('http.') && services?.http === undefined ? NO_HTTP : undefined
+  }
+
+  #isUnanswered({ name }: HostCall, image: string | undefined): boolean {
+    if (image !== undefined) return this.#run.inquiry.isInDoubt
+    if (name.startsWith('resource.')) return !this.#run.asked.context.cluster.isComplete
+    return name.startsWith('http.')
+  }
+}
+
+function onRead(holder: Record<string, unknown>, key: string, notice: () => void): void {
+  const value = holder[key]
+  Object.defineProperty(holder, key, {
+    get() {
+      notice()
+      return value
+    },
+  })
+}

@@ -1,0 +1,137 @@
+import type { Finding } from '../../engine/evaluation.ts'
+import { markPreexisting } from '../../engine/existing/preexisting.ts'
+import { requireEvidence } from '../../engine/required.ts'
+import { policiesToJudge } from '../../engine/validate.ts'
+import { matchesImage } from '../../policy/images.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import { bringsImages } from '../../policy/update/new-images.ts'
+import {
+  type AppliedImagePolicy,
+  checkOf,
+  digestDoubts,
+  type Examination,
+  evaluated,
+  everyCheck,
+  unknownChecks,
+} from './checks.ts'
+import type { ImageDoubt, Watched } from './doubts.ts'
+import { matchPolicy } from './matching.ts'
+import type { ImageCheck, ImageOutcome } from './types.ts'
+
+const REQUIRED = 'validationConfigurations.required'
+
+/** A policy after the one evaluation that a cluster gives it. */
+interface Evaluated extends AppliedImagePolicy {
+  result: Watched<Finding>
+}
+
+/** What each policy might have verified, had the scan known more. */
+type OpenEvidence = Map<PreparedPolicy, readonly ImageDoubt[]>
+
+/** The steps of the validate phase, with an outcome for each policy whose constraints match. */
+export async function examine(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
+  const { view, isolate, call } = exam
+  const selected = await isolate.select(view.request, call)
+  const isNew = await bringsImages(selected, view)
+  const concerned = await policiesToJudge(selected, view, { ...exam, isNew })
+  const skipped = isNew
+    ? 'a controller owns the object, so its Pods are judged instead'
+    : 'the update adds no image and changes nothing that the policy reads'
+  const outcomes = new Map<CompiledPolicy, ImageOutcome>(
+    selected.map(({ policy }) => [policy, { skipped }]),
+  )
+  const open: OpenEvidence = new Map()
+  const all: Evaluated[] = []
+  // Policies that do not judge this request may still supply evidence that others require.
+  for (const prepared of concerned.some(({ policy }) => policy.required) ? selected : concerned) {
+    const match = await matchPolicy(prepared, exam)
+    if ('prepared' in match) {
+      const result = await evaluated(match, exam)
+      open.set(prepared, result.doubts)
+      if (concerned.includes(prepared)) all.push({ ...match, result })
+      continue
+    }
+    if ('checks' in match) open.set(prepared, match.checks.filter(isUnknown))
+    if (concerned.includes(prepared)) outcomes.set(prepared.policy, match)
+  }
+  // Before the single checks, which verify images that a cluster would not get to.
+  const required = all.map(({ result }) => requiredChecks(result.value, open, exam))
+  for (const [index, each] of all.entries()) {
+    const checks = await checksOf(each, required[index] ?? [], exam)
+    outcomes.set(each.prepared.policy, {
+      checks: isNew ? checks : await excused(checks, each, exam),
+    })
+  }
+  return outcomes
+}
+
+function requiredChecks(
+  finding: Finding,
+  open: OpenEvidence,
+  { view, ledger }: Examination,
+): ImageCheck[] {
+  if (finding.status !== 'pass') return []
+  return finding.images.flatMap((image): ImageCheck[] => {
+    const [found] = requireEvidence([{ ...finding, images: [image] }], view, ledger)
+    if (found?.status !== 'fail') return []
+    const [doubt] = [...open].flatMap(([prepared, doubts]) => {
+      const match = matchesImage(prepared, view, image)
+      return match.status === 'ok' && match.matched ? doubts : []
+    })
+    const { message } = doubt ?? found
+    return [{ check: REQUIRED, status: doubt ? 'unknown' : 'failed', message, images: [image] }]
+  })
+}
+
+async function checksOf(
+  policy: Evaluated,
+  required: ImageCheck[],
+  exam: Examination,
+): Promise<ImageCheck[]> {
+  const { value: finding } = policy.result
+  const whole = checkOf(
+    finding.message.includes('auditAnnotation') ? 'auditAnnotations' : 'validations',
+    policy.result,
+  )
+  const single = whole.length === 0 ? [] : await everyCheck(policy, exam)
+  // The cost limit and the audit annotations can fail a policy although no single check does.
+  const checks = [
+    ...(single.length === 0 && finding.status !== 'pass' ? whole : single),
+    ...required,
+  ]
+  const { mutateDigest, verifyDigest } = policy.prepared.policy
+  if (checks.some(isUnknown) || !(mutateDigest || verifyDigest)) return checks
+  return [
+    ...checks,
+    ...unknownChecks('validationConfigurations.mutateDigest', digestDoubts(finding.images, exam)),
+  ]
+}
+
+/** An update without a new image is not denied for a policy that the stored object fails too. */
+async function excused(
+  checks: ImageCheck[],
+  { result }: Evaluated,
+  exam: Examination,
+): Promise<ImageCheck[]> {
+  if (checks.every(isUnknown)) return checks
+  const { view, ledger, inquiry, call, isolate } = exam
+  const options = { ledger, inquiry, now: isolate.options.now, enabled: call.exceptions }
+  const found = requireEvidence([result.value], view, ledger)
+  const {
+    value: [marked],
+    doubts: [doubt],
+  } = await ledger.watch(() => markPreexisting(found, view, options))
+  return checks.map((check) => {
+    if (isUnknown(check)) return check
+    if (marked?.preexisting && (marked.status === 'fail' || !doubt))
+      return { ...check, status: 'tolerated' }
+    if (doubt === undefined) return check
+    const message = `${check.message}; denied unless the stored object fails too: ${doubt.message}`
+    return { ...check, status: 'unknown', message }
+  })
+}
+
+function isUnknown({ status }: ImageCheck): boolean {
+  return status === 'unknown'
+}

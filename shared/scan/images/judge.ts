@@ -1,0 +1,83 @@
+import { stringAt } from '../../chain/fields.ts'
+import type { InputObject } from '../../chain/source.ts'
+import { policiesFor } from '../../engine/selection.ts'
+import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'
+import type { ImageJudge, PolicyJudgement } from '../ports.ts'
+import type { ScanFinding, ScanPolicy } from '../report.ts'
+import { loadDocuments } from './documents.ts'
+import { imageFields } from './fields.ts'
+import { withoutStandIns } from './pinning.ts'
+import { admitImages } from './request.ts'
+import type { ImageCheck, ImageSettings } from './types.ts'
+import { webhooksOf } from './webhooks.ts'
+
+const JSON_MODE =
+  'evaluation.mode is JSON, so it judges no admission request; countersign test runs it'
+const UNMATCHED = 'its matchConstraints do not cover the request'
+
+/** Judges requests as the functions would if they were deployed with these policies and exceptions. */
+export async function imageJudge(
+  documents: readonly InputObject[],
+  settings: ImageSettings,
+): Promise<ImageJudge> {
+  const { policies, written, faults } = await loadDocuments(documents, settings)
+  const deployed = policies.filter(({ mode }) => mode !== 'JSON')
+  const deployedKeys = new Set(policyKeys(deployed))
+  const deployment = {
+    settings,
+    webhooks: await webhooksOf(deployed, settings.cluster),
+    select: policiesFor(deployed),
+  }
+  return {
+    policies: [...written].map(([key, input]) => described(key, input)),
+    faults,
+    async judge(asked) {
+      const keys = [...written.keys()].filter((key) => asked.asks(key))
+      if (keys.length === 0) return { judgements: [] }
+      const { outcomes, ...pinning } = await admitImages(asked, deployment)
+      const byKey = new Map(outcomes.map((each) => [policyKey(each.policy), each]))
+      const judgements = keys.flatMap((policy): PolicyJudgement[] => {
+        const found = byKey.get(policy)
+        if (found === undefined)
+          return [
+            { verdict: 'skip', policy, reason: deployedKeys.has(policy) ? UNMATCHED : JSON_MODE },
+          ]
+        const { outcome, request } = found
+        if ('skipped' in outcome) return [{ verdict: 'skip', policy, reason: outcome.skipped }]
+        if (outcome.checks.length === 0) return [{ verdict: 'pass', policy }]
+        return outcome.checks.map(({ status, check, message, images }) => ({
+          verdict: verdictOf(status, found.policy, settings),
+          policy,
+          check,
+          checkPlace: written.get(policy)?.locate?.(`spec.${check.replace(/]$/, '].expression')}`),
+          message: withoutStandIns(message),
+          fields: imageFields(images, request),
+        }))
+      })
+      return { judgements, ...pinning }
+    },
+  }
+}
+
+function verdictOf(
+  status: ImageCheck['status'],
+  { validationActions }: CompiledPolicy,
+  { cluster }: ImageSettings,
+): ScanFinding['verdict'] {
+  if (status === 'unknown') return 'unknown'
+  return status === 'failed' && validationActions.includes('Deny') && cluster?.mode !== 'audit'
+    ? 'fail'
+    : 'warn'
+}
+
+function described(name: string, { object, locate }: InputObject): ScanPolicy {
+  const at = (...path: string[]) => stringAt(object, 'metadata', ...path) || undefined
+  return {
+    name,
+    kind: stringAt(object, 'kind'),
+    control: at('labels', 'controlId'),
+    description: at('annotations', 'policies.kyverno.io/description'),
+    severity: at('annotations', 'policies.kyverno.io/severity'),
+    place: locate?.('metadata.name'),
+  }
+}

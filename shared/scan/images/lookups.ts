@@ -1,0 +1,73 @@
+import type { ServedResource } from '../../chain/catalog.ts'
+import type { ClusterState } from '../../chain/context.ts'
+import { fieldAt, objectAt } from '../../chain/fields.ts'
+import { inVersionOf } from '../../chain/input/target.ts'
+import { NAMESPACES } from '../../chain/match.ts'
+import { bareNamespace, SYSTEM_NAMESPACES } from '../../chain/server/cluster.ts'
+import { resourceText } from '../../chain/status.ts'
+import type { ClusterSession, Collection } from '../../cluster/types.ts'
+import { AdmissionError } from '../../errors.ts'
+import type { JsonObject } from '../../json.ts'
+
+/** Answers the lookups of image policies from the input, and throws where that does not tell. */
+export function lookupsIn(cluster: ClusterState): ClusterSession {
+  const { catalog, isComplete } = cluster
+  const unserved = (what: string) =>
+    refuse(
+      isComplete
+        ? `the cluster does not serve ${what}`
+        : `${what} is not known: give its CustomResourceDefinition`,
+    )
+  const servedAt = ({ apiVersion, resource }: Collection): ServedResource => {
+    const [version = '', group = ''] = apiVersion.split('/').reverse()
+    return catalog.resource({ group, version, resource }) ?? unserved(`${apiVersion} ${resource}`)
+  }
+  const absent = (what: string) =>
+    isComplete
+      ? null
+      : refuse(`${what} is not given: add it, or use --complete if it does not exist`)
+  const namespace = async (name: string) =>
+    givenNamespace(cluster, name) ?? absent(`Namespace ${name}`)
+  return {
+    namespace,
+    async get(collection, name) {
+      const served = servedAt(collection)
+      if (resourceText(served.gvr) === NAMESPACES.resource) return namespace(name)
+      const found = cluster.get(served.gvr, collection.namespace, name)
+      if (found !== undefined) return inVersionOf(served, found, catalog)
+      return absent(
+        `${served.kind.gvk.kind} ${collection.namespace && `${collection.namespace}/`}${name}`,
+      )
+    },
+    async list(collection, labels) {
+      const served = servedAt(collection)
+      if (!isComplete)
+        refuse(`there may be more ${resourceText(served.gvr)}: give all of them and use --complete`)
+      const wanted = Object.entries(objectAt(labels))
+      const items = cluster
+        .list(served.gvr, collection.namespace || undefined)
+        .filter((each) =>
+          wanted.every(([key, value]) => fieldAt(each, 'metadata', 'labels', key) === value),
+        )
+        .map((each) => inVersionOf(served, each, catalog))
+      return {
+        apiVersion: collection.apiVersion,
+        kind: `${served.kind.gvk.kind}List`,
+        metadata: {},
+        items,
+      }
+    },
+    resourceOf: async (apiVersion, kind) =>
+      catalog.resourceOf(apiVersion, kind)?.gvr.resource ?? unserved(`${apiVersion} ${kind}`),
+  }
+}
+
+/** Unlike `context.namespace`, this never guesses. */
+export function givenNamespace(cluster: ClusterState, name: string): JsonObject | undefined {
+  const isImplied = cluster.isComplete && SYSTEM_NAMESPACES.has(name)
+  return cluster.get(NAMESPACES, '', name) ?? (isImplied ? bareNamespace(name) : undefined)
+}
+
+function refuse(message: string): never {
+  throw new AdmissionError('CLUSTER_REFUSED', message)
+}

@@ -1,0 +1,14 @@
+import type { InputObject } from '../../chain/source.ts'
+import { STAND_IN_SETTINGS } from '../../policy/document/stand-in.ts'
+import type { ImageJudge } from '../ports.ts'
+
+/** Judges without a config and without the network. Undefined if there is no image policy. */
+export async function offlineImages(
+  documents: readonly InputObject[],
+  now: number,
+  namespace = 'default',
+): Promise<ImageJudge | undefined> {
+  if (documents.every(({ object }) => object.kind === 'PolicyException')) return undefined
+  const { imageJudge } = await import('./judge.ts')
+  return imageJudge(documents, { load: { ...STAND_IN_SETTINGS, defaultNamespace: namespace }, now })
+}

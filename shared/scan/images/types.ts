@@ -1,0 +1,59 @@
+import type { HttpClient } from '../../cluster/types.ts'
+import type { Inquiry } from '../../engine/facts/inquiry.ts'
+import type { Live } from '../../engine/facts/types.ts'
+import type { Isolate } from '../../engine/isolate.ts'
+import type { EngineCall } from '../../engine/types.ts'
+import type { LoadOptions } from '../../policy/document/options.ts'
+import type { WebhookOptions } from '../../webhook/types.ts'
+import type { JudgedRequest } from '../ports.ts'
+
+/** The part of a cluster's config that verdicts depend on. */
+export interface JudgedCluster {
+  mode?: string
+  /** Keys of those that apply; all if absent. */
+  policies?: readonly string[]
+  exceptions?: readonly string[]
+  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'excludeBootstrap'>
+}
+
+/** Registries, key services and HTTP services, real or recorded. */
+export interface ImageServices {
+  live: Live
+  http?: HttpClient | undefined
+  /** A new deadline for the calls about one object. */
+  deadline(): AbortSignal
+}
+
+export interface ImageSettings {
+  load: LoadOptions
+  /** Epoch milliseconds. */
+  now: number
+  cluster?: JudgedCluster | undefined
+  /** Without them nothing is asked. */
+  services?: ImageServices | undefined
+}
+
+/** The engine as one webhook runs it for one request. */
+export interface EngineRun {
+  asked: JudgedRequest
+  settings: ImageSettings
+  isolate: Isolate
+  inquiry: Inquiry
+  call: EngineCall
+}
+
+/** Images that carry a stand-in digest, and why the real one is not known. */
+export type UnresolvedImages = ReadonlyMap<string, string>
+
+/** The result of one check that did not pass. */
+export interface ImageCheck {
+  /** A path in the policy's spec. */
+  check: string
+  /** `tolerated`: reported, but never denied. */
+  status: 'failed' | 'tolerated' | 'unknown'
+  message: string
+  images: readonly string[]
+}
+
+/** What a policy says about a request. It passed if `checks` is empty. */
+export type ImageOutcome = { skipped: string } | { checks: readonly ImageCheck[] }
