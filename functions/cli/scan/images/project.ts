@@ -1,0 +1,15 @@
+import { existsSync } from 'node:fs'
+import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import type { Io } from '../../common/io.ts'
+import type { OpenedImages, ScanImageOptions } from './types.ts'
+
+/** Finds the project, if any. Throws `CONFIG_INVALID`, and `POLICY_INVALID` for an unreadable folder. */
+export async function openImages(io: Io, options: ScanImageOptions): Promise<OpenedImages> {
+  const isFound = options.project && (options.cluster !== undefined || existsSync(DEFAULT_CONFIG))
+  const config = options.config ?? (isFound ? DEFAULT_CONFIG : undefined)
+  if (config === undefined && !options.images && options.registry === undefined) {
+    return { images: undefined, policies: [], paths: [], notices: [], close: () => undefined }
+  }
+  const { configuredImages } = await import('./configured.ts')
+  return configuredImages(io, { ...options, config })
+}
