@@ -1,45 +1,28 @@
 import { Command, CommanderError } from 'commander'
-import { buildCommand } from './build/command.ts'
-import { bundleCommand } from './bundle/command.ts'
-import { celCommand } from './cel/command.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
 import { printError } from './common/output.ts'
 import { packageVersion } from './common/package.ts'
-import { demoCommand } from './demo/command.ts'
-import { devCommand } from './dev/command.ts'
-import { doctorCommand } from './doctor/command.ts'
-import { initCommand } from './init/command.ts'
-import { lintCommand } from './lint/command.ts'
-import { playgroundCommand } from './playground/command.ts'
-import { reportCommand } from './report/command.ts'
-import { simulateCommand } from './simulate/command.ts'
-import { testCommand } from './test/command.ts'
-import { tokensCommand } from './tokens/command.ts'
-import { trustCommand } from './trust/command.ts'
-import { verifyCommand } from './verify/command.ts'
-import { verifyBundleCommand } from './verify-bundle.ts'
-import { webhooksCommand } from './webhooks/command.ts'
 
 /** Every command, in the order `--help` lists them. */
-const COMMANDS: readonly ((cli: Cli) => Command)[] = [
-  demoCommand,
-  initCommand,
-  devCommand,
-  buildCommand,
-  bundleCommand,
-  webhooksCommand,
-  lintCommand,
-  testCommand,
-  simulateCommand,
-  verifyCommand,
-  celCommand,
-  playgroundCommand,
-  verifyBundleCommand,
-  reportCommand,
-  doctorCommand,
-  tokensCommand,
-  trustCommand,
-]
+const COMMANDS: Readonly<Record<string, () => Promise<(cli: Cli) => Command>>> = {
+  demo: async () => (await import('./demo/command.ts')).demoCommand,
+  init: async () => (await import('./init/command.ts')).initCommand,
+  dev: async () => (await import('./dev/command.ts')).devCommand,
+  build: async () => (await import('./build/command.ts')).buildCommand,
+  bundle: async () => (await import('./bundle/command.ts')).bundleCommand,
+  webhooks: async () => (await import('./webhooks/command.ts')).webhooksCommand,
+  lint: async () => (await import('./lint/command.ts')).lintCommand,
+  test: async () => (await import('./test/command.ts')).testCommand,
+  simulate: async () => (await import('./simulate/command.ts')).simulateCommand,
+  verify: async () => (await import('./verify/command.ts')).verifyCommand,
+  cel: async () => (await import('./cel/command.ts')).celCommand,
+  playground: async () => (await import('./playground/command.ts')).playgroundCommand,
+  'verify-bundle': async () => (await import('./verify-bundle.ts')).verifyBundleCommand,
+  report: async () => (await import('./report/command.ts')).reportCommand,
+  doctor: async () => (await import('./doctor/command.ts')).doctorCommand,
+  tokens: async () => (await import('./tokens/command.ts')).tokensCommand,
+  trust: async () => (await import('./trust/command.ts')).trustCommand,
+}
 
 /** Runs one command line (without `node` and the script's name) and returns its exit code. Never throws, never exits. */
 export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
@@ -57,7 +40,8 @@ export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
       },
   }
   try {
-    await createProgram(cli).parseAsync([...argv], { from: 'user' })
+    const program = createProgram(await commandsFor(argv, cli), cli)
+    await program.parseAsync([...argv], { from: 'user' })
     return exitCode
   } catch (thrown) {
     // `--help` and `--version` end the parse with code 0, a usage error with its own.
@@ -66,12 +50,19 @@ export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
   }
 }
 
-function createProgram(cli: Cli): Command {
+/** Only the command that is named, if one is: loading all of them takes longer than most run. */
+function commandsFor([first]: readonly string[], cli: Cli): Promise<Command[]> {
+  const all = Object.entries(COMMANDS)
+  const named = all.filter(([name]) => name === first)
+  return Promise.all((named.length > 0 ? named : all).map(async ([, load]) => (await load())(cli)))
+}
+
+function createProgram(commands: readonly Command[], cli: Cli): Command {
   const program = new Command('countersign')
     .description('Verify container images at Kubernetes admission, from outside the cluster.')
     .version(packageVersion())
     .addHelpText('after', HELP)
-  for (const create of COMMANDS) program.addCommand(create(cli))
+  for (const command of commands) program.addCommand(command)
   for (const command of allCommands(program)) {
     command.exitOverride().configureOutput({
       writeOut: cli.io.out,
