@@ -1,5 +1,17 @@
 import { randomUUID } from 'node:crypto'
-import { lstat, mkdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
+import type { Stats } from 'node:fs'
+import {
+  chmod,
+  chown,
+  lstat,
+  mkdir,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises'
 import path from 'node:path'
 import { AdmissionError } from '#shared/errors.ts'
 import { fileReason } from './file-reason.ts'
@@ -7,7 +19,7 @@ import { fileReason } from './file-reason.ts'
 /** A file to write. */
 export interface NewContent {
   file: string
-  content: string | Uint8Array
+  content: string | Uint8Array | Iterable<string>
   /** Defaults to the existing file's mode. */
   mode?: number
 }
@@ -44,6 +56,7 @@ export async function writeWhole(
       const from = `${to}.${randomUUID()}.tmp`
       scratch.push({ from, to })
       await writeFile(from, content, { mode: mode ?? there?.mode ?? FILE_MODE, flag: 'wx' })
+      if (there && mode === undefined) await copyAccess(there, from)
     }
     for (const { from, to } of scratch) {
       at = to
@@ -55,6 +68,13 @@ export async function writeWhole(
       cause: thrown,
     })
   }
+}
+
+/** A new file is narrowed by the umask, and belongs to whoever runs the command: root, in a container. */
+async function copyAccess({ uid, gid, mode }: Stats, file: string): Promise<void> {
+  // Only root may give a file away, and some file systems have neither owners nor modes.
+  await chown(file, uid, gid).catch(() => undefined)
+  await chmod(file, mode).catch(() => undefined)
 }
 
 /** The topmost missing folder on this path, as a list of one. Empty if the folder exists. */
