@@ -60,11 +60,12 @@ async function dev(io: Io, options: DevOptions): Promise<ExitCode> {
   const { certificates } = identity
   const listening = await listen({ app: server.front, tls: certificates, port })
   io.out(introduction(io, { files, identity, port: listening.port, state: options.state }))
-  const named = [options.config, ...files.trustedRoots]
-  const stopWatching = watchFiles(named, files.policies, () => server.reload(options.config))
-  await aborted(io.signal)
-  stopWatching()
-  await listening.close()
+  const watched = [options.config, ...files.trustedRoots, files.policies]
+  try {
+    await watchFiles(watched, () => server.reload(options.config), io.signal)
+  } finally {
+    await listening.close()
+  }
   return 0
 }
 
@@ -185,13 +186,6 @@ function portOf(text: string): number {
   const port = Number(text)
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return port
   throw new AdmissionError('CONFIG_INVALID', `--port ${text}: expected a number from 0 to 65535`)
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve()
-    signal.addEventListener('abort', () => resolve(), { once: true })
-  })
 }
 
 const HELP = `
