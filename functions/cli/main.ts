@@ -1,4 +1,6 @@
 import { once } from 'node:events'
+import { fstatSync } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
 import picocolors from 'picocolors'
 import { forTerminal } from './common/terminal.ts'
 import { run } from './program.ts'
@@ -8,12 +10,32 @@ const stop = new AbortController()
 // The AWS SDK would warn about Node 20 on every run; package.json states the supported versions.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
 
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+const abort = () => stop.abort()
+for (const signal of SIGNALS) process.once(signal, abort)
+
+/** A listener has to wait for the event loop. Without one, the system itself ends the process. */
+async function killable<T>(work: () => Promise<T>): Promise<T> {
+  // The first process of a container gets only the signals that it listens to.
+  if (process.pid === 1) return work()
+  // Delivers a signal that has already arrived.
+  await setImmediate()
+  for (const signal of SIGNALS) process.off(signal, abort)
+  try {
+    return await work()
+  } finally {
+    for (const signal of SIGNALS) process.once(signal, abort)
+  }
+}
 
 // A reader that closes the pipe early, as `| head` does, is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
   process.exit()
+})
+
+process.stderr.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') throw error
 })
 
 /** Standard input, opened lazily. It ends on SIGINT or SIGTERM. */
@@ -36,6 +58,11 @@ async function drained(): Promise<void> {
   if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
 }
 
+function showStatus(line: string): void {
+  // A line that wraps cannot be replaced.
+  process.stderr.write(`\r\u001b[K${line.slice(0, (process.stderr.columns || 80) - 1)}`)
+}
+
 process.exitCode = await run(process.argv.slice(2), {
   out: printOn(process.stdout),
   err: printOn(process.stderr),
@@ -45,4 +72,12 @@ process.exitCode = await run(process.argv.slice(2), {
   colors: picocolors.createColors(picocolors.isColorSupported),
   columns: process.stdout.columns ?? 100,
   signal: stop.signal,
+  isInputRedirected: () => !fstatSync(0).isCharacterDevice(),
+  status: process.stderr.isTTY && process.env.TERM !== 'dumb' ? showStatus : undefined,
+  presetExitCode: (code) => {
+    process.exitCode = code
+  },
+  killable,
 })
+// A read of standard input that nobody waits for any more would keep the process alive.
+abort()

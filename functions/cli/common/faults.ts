@@ -33,3 +33,8 @@ export function suggestion(wanted: string, known: readonly string[]): string {
   const [nearest] = ranked.sort((a, b) => a.distance - b.distance)
   return nearest === undefined ? '' : `; the closest is ${nearest.name}`
 }
+
+/** Throws `CONFIG_INVALID` after SIGINT or SIGTERM: half a run has no verdict. */
+export function refuseInterrupted(signal: AbortSignal): void {
+  if (signal.aborted) throw badInput('interrupted')
+}

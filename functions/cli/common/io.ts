@@ -15,6 +15,14 @@ export interface Io {
   columns: number
   /** Ends commands that run until they are stopped. */
   signal: AbortSignal
+  /** True if standard input is a pipe or a file, and not a terminal or /dev/null. */
+  isInputRedirected: () => boolean
+  /** Replaces the last line on `err`; an empty text clears it. Absent unless that is a terminal. */
+  status?: ((line: string) => void) | undefined
+  /** The code to end with if the reader of `out` leaves early, as `| head` does. */
+  presetExitCode: (code: ExitCode) => void
+  /** For work that needs no cleaning up: a signal ends the process at once, however busy it is. */
+  killable: <T>(work: () => Promise<T>) => Promise<T>
 }
 
 /** 0: success. 1: a negative verdict. 2: bad input or usage. */

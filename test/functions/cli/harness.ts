@@ -30,6 +30,9 @@ export function recorder(changes: Partial<Io> = {}): { io: Io; ran: Omit<Ran, 'c
     colors: picocolors.createColors(false),
     columns: 100,
     signal: new AbortController().signal,
+    isInputRedirected: () => false,
+    presetExitCode: () => undefined,
+    killable: (work) => work(),
     ...changes,
   }
   return { io, ran }
