@@ -1,0 +1,65 @@
+import { objectText } from '../names.ts'
+import { API_SERVER, type ScanFinding, type ScannedObject, type ScanReport } from '../report.ts'
+import { grouped, overlapWith, pathKey, removesItem } from './edit.ts'
+import type { WantedEdit } from './wanted.ts'
+
+function checkKey({ policy, binding, param, check, via, verdict }: ScanFinding): string {
+  return `${verdict} ${policy} ${binding} ${param} ${check} ${via}`
+}
+
+/** The findings that are new, have lost their waiver, or have spread to an edited field. */
+export function newFindings(
+  before: ScannedObject,
+  after: ScannedObject,
+  edits: readonly WantedEdit[],
+): ScanFinding[] {
+  const known = grouped(before.findings, checkKey)
+  const isEdited = overlapWith(edits.filter((edit) => !removesItem(edit)))
+  return after.findings.filter((finding) => {
+    const earlier = known.get(checkKey(finding))
+    if (earlier === undefined) return !wasOutOfReach(finding, before)
+    if (finding.waiver === undefined && earlier.every(({ waiver }) => waiver)) return true
+    const edited = edits.length === 0 ? [] : finding.fields.filter(isEdited)
+    return edited.length > 0 && !edited.every(overlapWith(earlier.flatMap(({ fields }) => fields)))
+  })
+}
+
+/** No policy is asked about an object that the API server itself has refused. */
+function wasOutOfReach({ policy }: ScanFinding, { findings, passed }: ScannedObject): boolean {
+  const wasRefused = findings.some((each) => each.policy === API_SERVER && each.verdict === 'fail')
+  return wasRefused && !passed.includes(policy) && findings.every((each) => each.policy !== policy)
+}
+
+/** The edits whose field is still at fault for a check that asked for them. */
+export function futileEdits(after: ScannedObject, edits: readonly WantedEdit[]): WantedEdit[] {
+  const blamed = new Set(
+    after.findings.flatMap((finding) =>
+      finding.fields.map(({ path }) => checkKey(finding) + pathKey(path)),
+    ),
+  )
+  // The index of a removed item now belongs to another.
+  return edits.filter(
+    (edit) =>
+      !removesItem(edit) &&
+      edit.findings.some((finding) => blamed.has(checkKey(finding) + pathKey(edit.path))),
+  )
+}
+
+/** How a scan got worse, if it did. */
+export function harmBetween(before: ScanReport, after: ScanReport): string | undefined {
+  if (
+    after.faults.length > before.faults.length ||
+    after.objects.length !== before.objects.length
+  ) {
+    return 'part of the input could no longer be used'
+  }
+  for (const [index, object] of after.objects.entries()) {
+    const [finding] = newFindings(before.objects[index] ?? object, object, [])
+    if (finding !== undefined) return harmText(finding, objectText(object))
+  }
+  return undefined
+}
+
+export function harmText({ policy, message }: ScanFinding, subject: string): string {
+  return `${subject} would get a new finding (${policy}: ${message})`
+}

@@ -1,0 +1,54 @@
+import type { FieldFix, FieldSteps } from '../report.ts'
+
+/** A fix for one field of an object. */
+export interface FieldEdit {
+  path: FieldSteps
+  fix: FieldFix
+}
+
+/** Is told why an edit is not made. */
+export type RefuseEdit = (edit: FieldEdit, why: string) => void
+
+export function pathKey(path: FieldSteps): string {
+  return JSON.stringify(path)
+}
+
+/** The keys of a path and of all its parents but the root. */
+export function lineageKeys(path: FieldSteps): string[] {
+  return path.map((_, index) => pathKey(path.slice(0, index + 1)))
+}
+
+/** The same for the same field of every item of a list. */
+export function patternKey(path: FieldSteps): string {
+  return pathKey(path.map((step) => (typeof step === 'number' ? 0 : step)))
+}
+
+/** A test for being one of these fields, inside one, or around one. */
+export function overlapWith(
+  fields: readonly { path: FieldSteps }[],
+): (field: { path: FieldSteps }) => boolean {
+  const own = new Set(fields.map(({ path }) => pathKey(path)))
+  const around = new Set(fields.flatMap(({ path }) => lineageKeys(path)))
+  return ({ path }) => around.has(pathKey(path)) || lineageKeys(path).some((key) => own.has(key))
+}
+
+/** Such an edit changes the paths of the items that follow. */
+export function removesItem({ path, fix }: FieldEdit): boolean {
+  return fix.type === 'remove' && typeof path.at(-1) === 'number'
+}
+
+export function grouped<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
+  const groups = new Map<K, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    const group = groups.get(key)
+    if (group === undefined) groups.set(key, [item])
+    else group.push(item)
+  }
+  return groups
+}
+
+export function halves<T>(items: readonly T[]): T[][] {
+  const middle = Math.ceil(items.length / 2)
+  return [items.slice(0, middle), items.slice(middle)]
+}

@@ -1,0 +1,87 @@
+import type { InputFault } from '../../chain/source.ts'
+import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
+import type { ScanFile, ScanInput } from '../input.ts'
+import { fieldText } from '../names.ts'
+import type { ScanReport } from '../report.ts'
+import { grouped } from './edit.ts'
+import { Repair } from './repair.ts'
+import { isTemplateFile } from './text/templates.ts'
+import { Trials } from './trials.ts'
+import { wantedEdits } from './wanted.ts'
+
+export interface FixedFiles {
+  /** `fixed` counts fields. */
+  changes: { name: string; before: string; after: string; fixed: number }[]
+  /** The fixes that were not applied, and why. Places are those of the fixed files. */
+  left: InputFault[]
+  before: ScanReport
+  after: ScanReport
+}
+
+/** Applies the fixes that a further scan confirms. Writing the files is up to the caller. */
+export async function fixFiles(
+  input: ScanInput,
+  scan: (input: ScanInput) => Promise<ScanReport>,
+  mayEdit: (name: string) => boolean,
+): Promise<FixedFiles> {
+  const before = await scan(input)
+  if (before.unlisted > 0) {
+    const message =
+      'nothing is fixed: the scan is too large to check fixes; fix fewer files at a time'
+    return { changes: [], left: [{ message }], before, after: before }
+  }
+  const closed = new Map(input.files.map((file) => [file.name, whyClosed(file, mayEdit)]))
+  const repairs = before.objects.map((_, index) => new Repair(index))
+  const fileOf = ({ index }: Repair) => before.objects[index]?.place.file ?? ''
+  const trials = new Trials({ files: input.files, report: before }, (files) =>
+    scan(withFiles(input, files)),
+  )
+  await trials.run(repairs.filter((repair) => closed.get(fileOf(repair)) === undefined))
+
+  const { files, report: after } = trials.state
+  const byFile = grouped(repairs, fileOf)
+  const changes = input.files.flatMap(({ name, text }, index) => {
+    const edited = files[index]?.text ?? text
+    const fixed = (byFile.get(name) ?? []).reduce((sum, repair) => sum + repair.fixed, 0)
+    return edited === text ? [] : { name, before: text, after: edited, fixed }
+  })
+  const left = [...byFile].flatMap(([name, inFile]) => {
+    const faults = inFile.flatMap((repair) => leftOf(repair, after))
+    const why = closed.get(name)
+    return why && faults[0]
+      ? { message: `the file is not fixed: ${why}`, place: faults[0].place }
+      : faults
+  })
+  return { changes, left, before, after }
+}
+
+function whyClosed(
+  { name, text }: ScanFile,
+  mayEdit: (name: string) => boolean,
+): string | undefined {
+  if (!mayEdit(name)) return 'it cannot be edited in place'
+  return isTemplateFile(text) ? 'it is a template' : undefined
+}
+
+/** A file can be both scanned and given as policies. */
+function withFiles(input: ScanInput, files: readonly ScanFile[]): ScanInput {
+  const originals = new Map(
+    input.files.map(({ name, text }, index) => [name, { text, edited: files[index] }]),
+  )
+  const policies = input.policies?.map((file) => {
+    const original = originals.get(file.name)
+    return original?.text === file.text ? (original.edited ?? file) : file
+  })
+  return { ...input, files, policies }
+}
+
+function leftOf(repair: Repair, report: ScanReport): InputFault[] {
+  const object = report.objects[repair.index]
+  return (object ? wantedEdits(object) : []).map((edit) => {
+    const why =
+      edit.objection ??
+      repair.whyLeft(edit) ??
+      `it was not confirmed within ${MAX_FIX_SCANS} scans; try again with fewer files`
+    return { message: `${fieldText(edit.path)} is not fixed: ${why}`, place: edit.place }
+  })
+}

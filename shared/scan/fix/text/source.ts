@@ -1,0 +1,187 @@
+import {
+  CST,
+  type Document,
+  isCollection,
+  isMap,
+  isNode,
+  isPair,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type Node,
+  type Pair,
+  visit,
+  type YAMLMap,
+} from 'yaml'
+import { keyText, parseNodes } from '../../../yaml/reader.ts'
+
+/** Text that replaces a stretch of a document. */
+export interface TextSplice {
+  start: number
+  end: number
+  text: string
+}
+
+export function insertion(at: number, text: string): TextSplice {
+  return { start: at, end: at, text }
+}
+
+/** Insertions at one offset keep their order. */
+export function spliced(text: string, splices: readonly TextSplice[]): string {
+  let [result, at] = ['', 0]
+  for (const splice of [...splices].sort((a, b) => a.start - b.start || a.end - b.end)) {
+    result += text.slice(at, splice.start) + splice.text
+    at = Math.max(at, splice.end)
+  }
+  return result + text.slice(at)
+}
+
+/** Where a node or a pair starts. */
+export function startOf(node: unknown): number {
+  if (isPair(node)) return startOf(node.key)
+  return isNode(node) ? (node.range?.[0] ?? 0) : 0
+}
+
+/** The scalar, alias or flow collection that a node or a pair ends with. */
+export function lastLeaf(node: unknown): Node | undefined {
+  if (isPair(node)) return lastLeaf(node.value ?? node.key)
+  if (isCollection(node) && !node.flow) return lastLeaf(node.items.at(-1))
+  return isNode(node) ? node : undefined
+}
+
+export function isBlockScalar(node: unknown): boolean {
+  return isScalar(node) && (node.type === 'BLOCK_LITERAL' || node.type === 'BLOCK_FOLDED')
+}
+
+/** One YAML or JSON document, its syntax tree and its author's habits. */
+export class EditedSource {
+  readonly text: string
+  readonly root: Node | null
+  readonly newline: string
+  readonly isJson: boolean
+  /** One level of indentation. */
+  readonly unit: string
+  /** The anchors that an alias refers to. */
+  readonly aliased = new Set<string>()
+  readonly #lines = new LineCounter()
+  readonly #pairs = new Map<YAMLMap, Map<string | undefined, Pair>>()
+  #comments: Map<number, string> | undefined
+
+  constructor(text: string) {
+    this.text = text
+    const document: Document | undefined = parseNodes(parsable(text), this.#lines)[0]
+    const root = document?.errors.length === 0 ? document.contents : null
+    this.root = root
+    this.newline = /\r\n?|\n/.exec(text)?.[0] ?? '\n'
+    this.isJson = isMap(root) && root.flow === true && text[startOf(root.items[0])] === '"'
+    this.unit = this.#unitIn(root) || '  '
+    if (text.includes('*')) visit(root, { Alias: (_, { source }) => void this.aliased.add(source) })
+  }
+
+  pair(map: YAMLMap, key: string | number): Pair | undefined {
+    const pairs =
+      this.#pairs.get(map) ?? new Map(map.items.map((pair) => [keyText(pair.key), pair]))
+    this.#pairs.set(map, pairs)
+    return pairs.get(String(key))
+  }
+
+  child(node: unknown, step: string | number): unknown {
+    if (isMap(node)) return this.pair(node, step)?.value
+    return isSeq(node) && typeof step === 'number' ? node.items[step] : undefined
+  }
+
+  /** Where a node or a pair ends, before any comment or line end. */
+  endOf(node: unknown): number {
+    const leaf = lastLeaf(node)
+    const [start = 0, end = 0] = leaf?.range ?? []
+    if (start === end) return this.beforeBlanks(end)
+    return isBlockScalar(leaf) ? this.beforeNewline(end) : end
+  }
+
+  textOf(node: unknown): string {
+    return this.text.slice(startOf(node), this.endOf(node))
+  }
+
+  commentsIn(start: number, end: number): string[] {
+    return [...this.text.slice(start, end).matchAll(/#/g)].flatMap(({ index }) => {
+      this.#comments ??= commentsByOffset(this.text)
+      return this.#comments.get(start + index) ?? []
+    })
+  }
+
+  offsetOf(line: number, column: number): number {
+    return (this.#lines.lineStarts[line - 1] ?? 0) + column - 1
+  }
+
+  lineStart(at: number): number {
+    return at - this.#lines.linePos(at).col + 1
+  }
+
+  lineEnd(at: number): number {
+    return this.after(/[^\r\n]*/y, at)
+  }
+
+  startsLine(at: number): boolean {
+    return this.beforeBlanks(at) === this.lineStart(at)
+  }
+
+  /** The white space that the line starts with. */
+  indentAt(at: number): string {
+    const start = this.lineStart(at)
+    return this.text.slice(start, this.after(/[ \t]*/y, start))
+  }
+
+  /** The spaces that line something up with a node. */
+  alignedWith(node: unknown): string {
+    return ' '.repeat(startOf(node) - this.lineStart(startOf(node)))
+  }
+
+  /** The end of a sticky pattern, or `at` if it does not match there. */
+  after(pattern: RegExp, at: number): number {
+    pattern.lastIndex = at
+    return pattern.test(this.text) ? pattern.lastIndex : at
+  }
+
+  beforeBlanks(at: number): number {
+    let start = at
+    while (this.text[start - 1] === ' ' || this.text[start - 1] === '\t') start--
+    return start
+  }
+
+  beforeNewline(at: number): number {
+    const end = this.text[at - 1] === '\n' ? at - 1 : at
+    return this.text[end - 1] === '\r' ? end - 1 : end
+  }
+
+  #unitIn(node: unknown): string {
+    if (isSeq(node)) return this.#unitIn(node.items[0])
+    for (const { key, value } of isMap(node) ? node.items : []) {
+      const first = isMap(value) ? value.items[0] : undefined
+      const unit =
+        first && this.startsLine(startOf(first))
+          ? this.indentAt(startOf(first)).slice(this.alignedWith(key).length)
+          : this.#unitIn(value)
+      if (unit !== '') return unit
+    }
+    return ''
+  }
+}
+
+/** The parser does not take a lone carriage return for a line end. */
+function parsable(text: string): string {
+  return text.replace(/\r(?!\n)/g, '\n')
+}
+
+/** Tokens of the lexer that stand for no text. */
+const MARKERS: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]
+
+function commentsByOffset(text: string): Map<number, string> {
+  const comments = new Map<number, string>()
+  let offset = 0
+  for (const token of new Lexer().lex(parsable(text))) {
+    if (token.startsWith('#')) comments.set(offset, token.trimEnd())
+    if (!MARKERS.includes(token)) offset += token.length
+  }
+  return comments
+}

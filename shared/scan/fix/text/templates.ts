@@ -1,0 +1,26 @@
+/** A Go or Jinja action on one line, or the start of a longer one. */
+const ACTION = /\{\{|\{%[-+ ]/
+
+const FILE_MARKS: readonly RegExp[] = [
+  // An action outside any string, which can span documents.
+  /^\ufeff?(?:# *)?\{[{%]/m,
+  // Helm's built-in objects and named templates.
+  /\{\{[^{}]*(?:\.(?:Values|Release|Chart|Capabilities|Files)\b|\binclude ")/,
+  // An annotation of ytt.
+  /(?:^|\s)#@[ a-z]/,
+]
+
+/** True if the whole file is the input of a template engine. */
+export function isTemplateFile(text: string): boolean {
+  return FILE_MARKS.some((mark) => mark.test(text))
+}
+
+/** Alerting rules and the like hold actions as data, so one says nothing about other objects of the file. */
+export function hasAction(text: string): boolean {
+  return ACTION.test(text)
+}
+
+/** A variable of envsubst, Flux or Kustomize, with or without brackets. */
+export function hasVariable(text: string): boolean {
+  return /\$[{(A-Z_]/.test(text)
+}

@@ -1,0 +1,41 @@
+import type { FieldFix, ScanFinding, ScannedObject, ScanRegion } from '../report.ts'
+import { type FieldEdit, grouped, lineageKeys, pathKey } from './edit.ts'
+
+/** An edit and the findings that ask for it. */
+export interface WantedEdit extends FieldEdit {
+  place: ScanRegion
+  findings: ScanFinding[]
+  /** Why it is not even tried. */
+  objection: string | undefined
+}
+
+const IDENTITY: ReadonlySet<string> = new Set(
+  [[], ['apiVersion'], ['kind'], ['metadata', 'name'], ['metadata', 'namespace']].map(pathKey),
+)
+
+/** One edit for each field that has a fix in a finding that counts. */
+export function wantedEdits({ findings }: ScannedObject): WantedEdit[] {
+  const wishes = findings
+    .filter(({ verdict, waiver }) => verdict !== 'unknown' && waiver === undefined)
+    .flatMap((finding) =>
+      finding.fields.flatMap(({ path, fix, place }) => (fix ? { path, fix, place, finding } : [])),
+    )
+  const byPath = grouped(wishes, ({ path }) => pathKey(path))
+  return [...byPath].flatMap(([key, same]) => {
+    const [first] = same
+    // An edit of a parent settles everything inside it.
+    if (!first || lineageKeys(first.path.slice(0, -1)).some((parent) => byPath.has(parent)))
+      return []
+    const { path, fix, place } = first
+    const rival = same.find((other) => fixText(other.fix) !== fixText(fix))
+    const conflict =
+      rival &&
+      `${first.finding.policy} wants ${fixText(fix)}, but ${rival.finding.policy} wants ${fixText(rival.fix)}`
+    const objection = IDENTITY.has(key) ? 'that would make it another object' : conflict
+    return { path, fix, place, findings: same.map(({ finding }) => finding), objection }
+  })
+}
+
+function fixText(fix: FieldFix): string {
+  return fix.type === 'set' ? JSON.stringify(fix.value) : 'it removed'
+}
