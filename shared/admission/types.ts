@@ -15,7 +15,7 @@ export interface GroupVersionResource {
   resource: string
 }
 
-export interface UserInfo {
+export type UserInfo = {
   username?: string
   uid?: string
   groups?: string[]

@@ -36,6 +36,8 @@ export interface RequestAttributes {
 /** What every stage may read and report during one request. */
 export interface ChainContext {
   readonly cluster: ClusterState
+  /** False if nobody reads the values of expressions. */
+  readonly isTraced?: boolean
   /** Simulated time, in epoch milliseconds. */
   now(): number
   /** In [0, 1). */

@@ -31,3 +31,13 @@ const LAST_TIME = Date.UTC(9999, 11, 31)
 export function timestampOf(epochMs: number): string {
   return `${new Date(Math.min(epochMs, LAST_TIME)).toISOString().slice(0, 19)}Z`
 }
+
+/** Park and Miller's generator with a fixed seed, so the same files give the same uids and names. */
+export function fixedRandom(): () => number {
+  const modulus = 2 ** 31 - 1
+  let state = 1
+  return () => {
+    state = (state * 48_271) % modulus
+    return state / modulus
+  }
+}

@@ -1,6 +1,14 @@
 import { type AdmissionRule, ruleMismatch } from '../admission/rule.ts'
 import type { JsonObject } from '../json.ts'
-import { type Labels, labelsIn, matchesLabels, selectsAll } from '../policy/selector.ts'
+import {
+  asksLabels,
+  type Labels,
+  labelsIn,
+  matchesLabels,
+  NAMESPACE_NAME_LABEL,
+  onlyName,
+  selectsAll,
+} from '../policy/selector.ts'
 import type { LabelSelector } from '../policy/types.ts'
 import type { ServedResource } from './catalog.ts'
 import type { ChainContext, RequestAttributes } from './context.ts'
@@ -134,6 +142,15 @@ function namespaceMismatch(
 ): string | undefined {
   const isNamespace = resource.gvr.resource === NAMESPACES.resource
   if (selectsAll(selector) || (name === '' && !isNamespace)) return undefined
+  if (!context.cluster.isComplete && !isNamespace) {
+    // Whatever the name decides needs no guess about the other labels.
+    const unmet = unmetTerm(
+      onlyName(selector),
+      { [NAMESPACE_NAME_LABEL]: name },
+      `namespace ${name}`,
+    )
+    if (unmet || !asksLabels(selector)) return unmet && `namespaceSelector needs ${unmet}`
+  }
   const written = isNamespace && resource.subresource === '' ? object : null
   const namespace = written ?? context.namespace(name)
   if (namespace === undefined) throw notFound(NAMESPACES, name)

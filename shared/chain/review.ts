@@ -34,7 +34,7 @@ export function reviewRequest(matched: ServedResource, request: RequestAttribute
     ...(name && { name }),
     ...(namespace && { namespace }),
     operation,
-    userInfo: { ...request.user },
+    userInfo: request.user,
     object,
     oldObject,
     dryRun,

@@ -2,10 +2,10 @@ import type { GroupVersionResource, Operation, UserInfo } from '../admission/typ
 import type { JsonObject, JsonValue } from '../json.ts'
 import type { LabelSelector } from '../policy/types.ts'
 import type { Answerer } from './answerer.ts'
-import type { AdmissionPlugin, ClusterState } from './context.ts'
+import type { AdmissionPlugin, ClusterState, RequestAttributes } from './context.ts'
 import type { InputFault, InputObject } from './source.ts'
 import type { ServerStatus } from './status.ts'
-import type { TraceStep } from './trace.ts'
+import type { TraceStage, TraceStep } from './trace.ts'
 
 /** The body of an HTTP PATCH. `apply` is server-side apply. */
 export interface RequestPatch {
@@ -44,6 +44,18 @@ export interface ChainRequest {
   timeoutMs?: number | undefined
 }
 
+/**
+ * For a caller that evaluates ValidatingAdmissionPolicies itself and has no use for a full trace.
+ * The chain then leaves out those policies, and the steps that only describe a change.
+ */
+export interface ChainObserver {
+  /** The object is valid, and this is the request that validating admission gets. */
+  validating(request: RequestAttributes): void
+  /** A field that the API server refuses. */
+  invalid(path: string, message: string): void
+  assumed(text: string, stage: TraceStage): void
+}
+
 /** What the chain needs from outside. */
 export interface ChainPorts {
   answer: Answerer
@@ -51,6 +63,7 @@ export interface ChainPorts {
   startedAt: number
   /** In [0, 1), for uids and generated names. */
   random(): number
+  observer?: ChainObserver
 }
 
 export interface ChainResult {

@@ -84,7 +84,10 @@ export function asksLabels({ matchLabels = {}, matchExpressions = [] }: LabelSel
 }
 
 /** The terms of a selector that the name of a namespace decides. */
-function onlyName({ matchLabels = {}, matchExpressions = [] }: LabelSelector): LabelSelector {
+export function onlyName({
+  matchLabels = {},
+  matchExpressions = [],
+}: LabelSelector): LabelSelector {
   const name = label(matchLabels, NAMESPACE_NAME_LABEL)
   return {
     ...(name === undefined ? {} : { matchLabels: { [NAMESPACE_NAME_LABEL]: name } }),

@@ -103,6 +103,7 @@ export class Evaluator {
         'no result depends on metadata.managedFields, which an expression reads but which are not simulated',
       )
     }
+    if (this.#context.isTraced === false) return
     const { cost } = result
     const place = this.#places(path)
     this.traces.push(

@@ -115,7 +115,8 @@ export class GrowingCluster {
   }
 }
 
-function mergedList(
+/** `added` is keyed by `storageKeyOf`, and replaces its namesakes. */
+export function mergedList(
   built: readonly JsonObject[],
   added: ReadonlyMap<string, JsonObject> | undefined,
   namespace: string | undefined,

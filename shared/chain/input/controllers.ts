@@ -55,22 +55,31 @@ const CONTROLLERS = new Map<string, Controller>([
   ],
 ])
 
+/** `template` is the path in the workload that the request's object is made from. */
+export interface ControllerRequest extends Dependent {
+  request: ChainRequest
+}
+
 /** What the controller of a stored workload requests next, for one replica. Empty for other objects. */
 export function controllerRequests(
   { object: owner, locate }: InputObject,
   view: ControllerView,
-): ChainRequest[] {
+): ControllerRequest[] {
   const controller = CONTROLLERS.get(`${stringAt(owner, 'apiVersion')} ${stringAt(owner, 'kind')}`)
   if (controller === undefined) return []
   const { account, idleAt, creates } = controller
   if (Object.entries(idleAt).some(([field, value]) => fieldAt(owner, 'spec', field) === value))
     return []
   return creates(owner, view).map(({ object, template }) => ({
-    operation: 'CREATE',
-    resource: servedAs(object, view.cluster.catalog).gvr,
-    namespace: stringAt(owner, 'metadata', 'namespace'),
-    user: userNamed(`system:serviceaccount:kube-system:${account}`),
     object,
-    locate: locate && ((path, offset) => locate(`${template}.${path}`, offset)),
+    template,
+    request: {
+      operation: 'CREATE',
+      resource: servedAs(object, view.cluster.catalog).gvr,
+      namespace: stringAt(owner, 'metadata', 'namespace'),
+      user: userNamed(`system:serviceaccount:kube-system:${account}`),
+      object,
+      locate: locate && ((path, offset) => locate(`${template}.${path}`, offset)),
+    },
   }))
 }

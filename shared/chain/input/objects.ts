@@ -47,7 +47,7 @@ function isList(value: JsonValue): value is JsonObject {
 }
 
 /** Splits `spec.ports[0]` or `data[a.txt]`. Only the value can tell an index from a key like `0`. */
-function stepsOf(field: string, root: JsonValue): Path {
+export function stepsOf(field: string, root: JsonValue): Path {
   let value: JsonValue | undefined = root
   return [...field.matchAll(/\["?([^[\]"]*)"?\]|[^.[\]]+/g)].map(([name, bracketed = name]) => {
     const holder = value

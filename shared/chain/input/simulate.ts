@@ -105,7 +105,7 @@ class Submission {
     const owner = storedBy(simulation)
     const view = { ...this.#ports, cluster: this.#cluster.state }
     const all = [simulation]
-    for (const request of owner ? controllerRequests(owner, view) : []) {
+    for (const { request } of owner ? controllerRequests(owner, view) : []) {
       const next = { ...(await this.#play(request)), owner: simulation.title }
       all.push(...(await this.#withDependents(next)))
       if (next.result.verdict === 'refused') break

@@ -1,4 +1,5 @@
 import type { GroupVersionResource } from '../../admission/types.ts'
+import { grouped } from '../../grouped.ts'
 import type { JsonObject } from '../../json.ts'
 import { apiVersionOf } from '../api-version.ts'
 import type { Catalog, ServedResource } from '../catalog.ts'
@@ -53,15 +54,4 @@ function pathKey({ group, version, resource }: GroupVersionResource, subresource
 function storageKey({ gvr, subresource, kind }: ServedResource): string {
   const group = gvr.group === 'events.k8s.io' ? '' : gvr.group
   return `${kind.custom ? 'custom' : 'built-in'} ${group} ${gvr.resource} ${subresource}`
-}
-
-function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const group = groups.get(key) ?? []
-    group.push(item)
-    groups.set(key, group)
-  }
-  return groups
 }

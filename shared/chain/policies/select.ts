@@ -29,7 +29,7 @@ interface Settled {
   error?: string
 }
 
-type Selection = PolicyInvocation | Settled
+export type PolicySelection = PolicyInvocation | Settled
 
 /** Policies cannot lock out their own repair, nor the reviews that authorization depends on. */
 const EXEMPT: ReadonlySet<string> = new Set([
@@ -52,10 +52,10 @@ export function selectPolicies(
   bound: BoundPolicies,
   request: RequestAttributes,
   context: ChainContext,
-): Selection[] {
+): PolicySelection[] {
   const resource = resourceText(request.resource.gvr)
   if (EXEMPT.has(resource)) return skipAll(bound, `no policy applies to ${resource}`)
-  const selections: Selection[] = []
+  const selections: PolicySelection[] = []
   for (const policy of bound.policies) {
     for (const each of selectPolicy(policy, request, context)) selections.push(each)
   }
@@ -63,7 +63,7 @@ export function selectPolicies(
 }
 
 /** Passes over every policy for the same reason. */
-export function skipAll({ policies }: BoundPolicies, reason: string): Selection[] {
+export function skipAll({ policies }: BoundPolicies, reason: string): PolicySelection[] {
   return policies.flatMap((policy) => skipPolicy(policy, reason))
 }
 
@@ -71,7 +71,7 @@ function selectPolicy(
   policy: BoundPolicy,
   request: RequestAttributes,
   context: ChainContext,
-): Selection[] {
+): PolicySelection[] {
   const { name, place, bindings, paramKind } = policy
   if (bindings.length === 0)
     return skipPolicy(policy, 'no binding names this policy, so it has no effect')
@@ -96,7 +96,7 @@ function selectBinding(
   { policy, binding, matched }: Pick<PolicyInvocation, 'policy' | 'binding' | 'matched'>,
   request: RequestAttributes,
   context: ChainContext,
-): Selection[] {
+): PolicySelection[] {
   const label = bindingLabel(binding)
   const match = binding.criteria && tryMatch(binding.criteria, request, context)
   if (match instanceof StatusError) return [misconfigured(policy, label, match.message)]

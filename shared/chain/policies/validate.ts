@@ -6,6 +6,7 @@ import { MAX_POLICY_MESSAGE_BYTES } from '../../limits/admission-policy.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import { activationOf, type ExpressionInput } from '../expressions/activation.ts'
 import type { Evaluator } from '../expressions/evaluate.ts'
+import type { BoundPolicy, PolicyBinding } from './bind.ts'
 import type { PolicyPrograms } from './compile.ts'
 
 /** A validation that is false, or an error on the way. */
@@ -44,6 +45,16 @@ export function validate(
   const activation = activationOf(input, false)
   const messages = evaluator.group(programs.messages, activation, budget)
   return withAnnotations(failuresOf(programs, results, messages), programs, activation, evaluator)
+}
+
+/** False for an error that `failurePolicy: Ignore` forgives. */
+export function isCounted({ type }: PolicyFailure, policy: BoundPolicy): boolean {
+  return type === 'false' || !policy.ignoresErrors
+}
+
+/** Whether a failure that counts refuses the request. */
+export function isDenying({ type }: PolicyFailure, binding: PolicyBinding): boolean {
+  return type === 'annotation-error' || binding.validationActions.includes('Deny')
 }
 
 function failuresOf(

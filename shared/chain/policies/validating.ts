@@ -19,7 +19,13 @@ import {
   selectPolicies,
   underFailurePolicy,
 } from './select.ts'
-import { type PolicyFailure, type PolicyFindings, validate } from './validate.ts'
+import {
+  isCounted,
+  isDenying,
+  type PolicyFailure,
+  type PolicyFindings,
+  validate,
+} from './validate.ts'
 
 const stage = 'validating-policy'
 const RIVAL = '; the API server names only one denial, and its order of policies is random'
@@ -99,13 +105,11 @@ class ValidatingPass {
       return { outcome: 'skipped', reason: `match condition ${unmet} is false` }
     if (failures[0] === undefined) return { outcome: 'passed', reason: passedText(policy) }
     const explain = (failure: PolicyFailure) => failureText(policy, failure, failures.length - 1)
-    const counted = failures.filter(({ type }) => type === 'false' || !policy.ignoresErrors)
+    const counted = failures.filter((each) => isCounted(each, policy))
     if (counted[0] === undefined) return { outcome: 'ignored', reason: explain(failures[0]) }
     const warnings = this.#warnAndAudit(invocation, counted)
     const actions = binding.validationActions
-    const denying = counted.find(
-      ({ type }) => type === 'annotation-error' || actions.includes('Deny'),
-    )
+    const denying = counted.find((each) => isDenying(each, binding))
     if (denying === undefined) {
       const reason = `${explain(counted[0])} (validationActions: ${actions.join(', ')})`
       return { outcome: 'warned', reason, warnings }

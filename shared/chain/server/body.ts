@@ -3,7 +3,6 @@ import { type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 import { MAX_SERVER_BODY_BYTES } from '../../limits/api-server.ts'
 import { typeMetaOf } from '../api-version.ts'
 import { DecodeError } from '../catalog.ts'
-import { changesBetween } from '../changes.ts'
 import { stringAt, withMetadata } from '../fields.ts'
 import { badRequest, StatusError } from '../status.ts'
 import type { RoutedRequest } from './route.ts'
@@ -60,12 +59,12 @@ export function decodeWritten(
     }
     for (const warning of warnings) run.warn(warning)
     const defaulted = kind.withDefaults(object)
-    const changes = changesBetween(written, defaulted)
     const reason = 'defaults are filled in, and empty or unknown fields dropped'
-    if (changes.length > 0) run.end({ outcome: 'changed', reason, changes, warnings })
+    run.endChange(written, defaulted, { reason, warnings })
     return defaulted
   } catch (thrown) {
     if (!(thrown instanceof DecodeError)) throw thrown
+    run.observer?.invalid(thrown.path, thrown.message)
     run.end({ outcome: 'denied', reason: thrown.message, place: request.locate?.(thrown.path) })
     throw refusal(thrown.message)
   }

@@ -9,6 +9,8 @@ import { resourceText } from '../status.ts'
 /** A decoded object of the cluster. */
 export interface ClusterEntry extends InputObject {
   resource: ServedResource
+  /** What decoding has dropped. */
+  unknownFields?: readonly string[]
 }
 
 /** The namespaces that an API server creates itself. */

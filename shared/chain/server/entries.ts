@@ -21,7 +21,7 @@ export function readEntries(inputs: readonly InputObject[], catalog: Catalog): E
     const { object, locate } = input
     const subject = `${stringAt(object, 'kind') || 'object'} ${JSON.stringify(nameOf(object))}`
     try {
-      const { unknownFields, ...entry } = decodeEntry(input, catalog)
+      const entry = decodeEntry(input, catalog)
       const key = `${resourceText(entry.resource.gvr)}/${storageKeyOf(entry.object)}`
       const earlier = entries.get(key) ?? entry
       if (!isJsonEqual(earlier.object, entry.object)) {
@@ -29,7 +29,7 @@ export function readEntries(inputs: readonly InputObject[], catalog: Catalog): E
         throw new DecodeError(`differs from another of the same name${other}`, 'metadata.name')
       }
       entries.set(key, earlier)
-      for (const path of unknownFields) {
+      for (const path of entry.unknownFields) {
         dropped.push(`the unknown field "${path}" of ${subject}${at(locate?.(path))} has no effect`)
       }
     } catch (thrown) {

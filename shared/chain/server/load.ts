@@ -23,6 +23,14 @@ const LEGACY =
 
 /** Builds the admission chain of a cluster from its objects. */
 export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
+  const { chain, faults } = await loadUsable(options)
+  return faults.length > 0 ? { ok: false, faults } : { ok: true, chain }
+}
+
+/** The chain of the objects that an API server would store, and what is wrong with the others. */
+export async function loadUsable(
+  options: ChainOptions,
+): Promise<{ chain: AdmissionChain; entries: ClusterEntry[]; faults: InputFault[] }> {
   const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [] } = options
   const definitions = objects
     .map(({ object }) => object)
@@ -30,16 +38,13 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
   const settings = { minor, isComplete, catalog: await loadCatalog({ minor, definitions }) }
   const { entries: given, faults: undecodable, dropped } = readEntries(objects, settings.catalog)
   const past = pastContext(clusterStateOf(given, settings), 0)
-  const entries = given.map((entry) => ({
+  const stored = given.map((entry) => ({
     ...entry,
     object: asStored(entry.object, entry.resource, past),
   }))
   const isDumped = (index: number) => stringAt(given[index]?.object, 'metadata', 'uid') !== ''
-  const refused = entries.flatMap((entry, index) =>
-    configurationFaults(entry, isDumped(index), past),
-  )
-  const faults = [...refused, ...undecodable]
-  if (faults.length > 0) return { ok: false, faults }
+  const refused = stored.map((entry, index) => configurationFaults(entry, isDumped(index), past))
+  const entries = stored.filter((_, index) => refused[index]?.length === 0)
   const cluster = clusterStateOf(entries, settings)
   const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
   const admit: AdmissionChain['admit'] = (request, ports, state = cluster) => {
@@ -47,7 +52,7 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
     for (const text of dropped) run.assume(text)
     return admitRequest(request, stages, run)
   }
-  return { ok: true, chain: { cluster, admit } }
+  return { chain: { cluster, admit }, entries, faults: [...refused.flat(), ...undecodable] }
 }
 
 /** Only what configures the chain has to be valid. Of other objects, a sketch is often enough. */

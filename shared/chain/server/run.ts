@@ -2,12 +2,13 @@ import type { JsonObject } from '../../json.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '../../limits/api-server.ts'
 import type { Answerer } from '../answerer.ts'
+import { changesBetween } from '../changes.ts'
 import type { ClusterState } from '../context.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
 import { NAMESPACES } from '../match.ts'
 import { type ServerStatus, StatusError } from '../status.ts'
 import type { StepReport, TraceStage, TraceStep } from '../trace.ts'
-import type { ChainPorts, ChainResult } from '../types.ts'
+import type { ChainObserver, ChainPorts, ChainResult } from '../types.ts'
 import { HookAllowance } from '../webhooks/allowance.ts'
 import type { HookContext } from '../webhooks/hook.ts'
 import { bareNamespace, SYSTEM_NAMESPACES } from './cluster.ts'
@@ -17,6 +18,8 @@ import { warningHeaders } from './warnings.ts'
 export class RequestRun implements HookContext {
   readonly cluster: ClusterState
   readonly allowance = new HookAllowance()
+  readonly observer: ChainObserver | undefined
+  readonly isTraced: boolean
   attempt = 0
   round: 0 | 1 = 0
   /** The objects as far as the request has come. */
@@ -37,6 +40,8 @@ export class RequestRun implements HookContext {
 
   constructor(cluster: ClusterState, ports: ChainPorts, timeoutMs: number | undefined) {
     this.cluster = cluster
+    this.observer = ports.observer
+    this.isTraced = ports.observer === undefined
     this.#ports = ports
     this.#limitMs = Math.min(timeoutMs || REQUEST_TIMEOUT_MS, REQUEST_TIMEOUT_MS)
   }
@@ -100,6 +105,16 @@ export class RequestRun implements HookContext {
     this.report({ ...this.#current, ...step })
   }
 
+  /** Reports the step that `begin` named, if it changed the object. */
+  endChange(
+    before: JsonObject | null,
+    after: JsonObject,
+    step: Pick<StepReport, 'reason' | 'warnings'>,
+  ): void {
+    const changes = this.isTraced ? changesBetween(before, after) : []
+    if (changes.length > 0) this.end({ outcome: 'changed', ...step, changes })
+  }
+
   report(step: StepReport): void {
     const { attempt, round } = this
     this.#steps.push({ attempt, round, startMs: this.#elapsedMs, ms: 0, ...step })
@@ -123,6 +138,7 @@ export class RequestRun implements HookContext {
 
   assume(text: string): void {
     this.#assumptions.add(text)
+    this.observer?.assumed(text, this.#current.stage)
   }
 
   succeeded(code: number): ChainResult {

@@ -56,6 +56,7 @@ export async function runValidation(
   request: RequestAttributes,
   run: RequestRun,
 ): Promise<void> {
+  run.observer?.validating(request)
   for (const plugin of stages.plugins) {
     run.begin('validating-plugin', plugin.name)
     const warnings = await run.warningsOf(() => plugin.validate?.(request, run))
@@ -63,7 +64,7 @@ export async function runValidation(
       run.end({ outcome: 'warned', reason: 'allowed with a warning', warnings })
   }
   run.begin('validating-policy', 'ValidatingAdmissionPolicy')
-  stages.validatingPolicies(request, run)
+  if (run.observer === undefined) stages.validatingPolicies(request, run)
   await runValidatingWebhooks(stages.validatingWebhooks, request, run)
   run.begin('quota', RESOURCE_QUOTA.name)
   await RESOURCE_QUOTA.validate?.(request, run)
@@ -75,11 +76,9 @@ function mutateWith(plugin: AdmissionPlugin, request: RequestAttributes, run: Re
   const mutated = plugin.mutate?.(request, run)
   if (mutated === undefined || mutated === request.object) return
   run.object = request.resource.kind.decode(mutated).object
-  const changes = changesBetween(request.object, run.object)
-  if (changes.length === 0) return
   const reason =
     run.round === 0 ? 'completed the object' : 'in-tree plugins always run again in round 1'
-  run.end({ outcome: 'changed', reason, changes })
+  run.endChange(request.object, run.object, { reason })
 }
 
 /** Fields that never belong to a field manager. */

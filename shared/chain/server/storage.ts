@@ -2,7 +2,6 @@ import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../.
 import { MAX_STORED_BYTES, MAX_WRITE_ATTEMPTS } from '../../limits/api-server.ts'
 import { typeMetaOf } from '../api-version.ts'
 import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
-import { changesBetween } from '../changes.ts'
 import { asEncoded } from '../encode.ts'
 import { objectAt, stringAt, withMetadata } from '../fields.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
@@ -80,14 +79,17 @@ export async function store(
 /** False if the object is too large. */
 function write(object: JsonObject, { request, resource: { kind }, run }: RoutedRequest): boolean {
   run.begin('storage', 'storage')
+  run.object = run.isTraced ? readBack(object, kind) : object
+  const reason = 'the object is pruned and defaulted once more when it is stored'
+  run.endChange(object, run.object, { reason })
+  return request.dryRun === true || !isLargerThan(run.object, MAX_STORED_BYTES)
+}
+
+function readBack(object: JsonObject, kind: ServedKind): JsonObject {
   const pruned = kind.custom
     ? withValidMetadata(object, kind)
     : withoutEmptyLists(object, kind.schema)
-  run.object = kind.withDefaults(asEncoded(kind.decode(pruned).object))
-  const changes = changesBetween(object, run.object)
-  const reason = 'the object is pruned and defaulted once more when it is stored'
-  if (changes.length > 0) run.end({ outcome: 'changed', reason, changes })
-  return request.dryRun === true || !isLargerThan(run.object, MAX_STORED_BYTES)
+  return kind.withDefaults(asEncoded(kind.decode(pruned).object))
 }
 
 /** Built-in objects are stored as protobuf, which cannot tell an empty list from none. */

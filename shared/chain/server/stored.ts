@@ -2,7 +2,7 @@ import type { JsonObject } from '../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, ClusterState, RequestAttributes } from '../context.ts'
 import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
-import { generatedUid, timestampOf } from '../generated.ts'
+import { fixedRandom, generatedUid, timestampOf } from '../generated.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { prepareObject } from '../kinds/strategy/prepare.ts'
 import { NAMESPACES } from '../match.ts'
@@ -14,17 +14,11 @@ const SOME_REVISION = '1000'
 
 /** A context for what happened before the request, and so belongs in no trace. */
 export function pastContext(cluster: ClusterState, now: number): ChainContext {
-  // Park and Miller's generator: the same files give the same uids.
-  const modulus = 2 ** 31 - 1
-  let state = 1
   const ignore = () => undefined
   return {
     cluster,
     now: () => now,
-    random: () => {
-      state = (state * 48_271) % modulus
-      return state / modulus
-    },
+    random: fixedRandom(),
     namespace: (name) => cluster.get(NAMESPACES, '', name) ?? bareNamespace(name),
     report: ignore,
     warn: ignore,

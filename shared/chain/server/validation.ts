@@ -1,5 +1,4 @@
 import type { JsonObject } from '../../json.ts'
-import { changesBetween } from '../changes.ts'
 import { validateConfiguration } from '../configuration/validate.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
 import { nameOf, stringAt } from '../fields.ts'
@@ -23,9 +22,8 @@ export async function prepareAndValidate(
   { request, stages, run }: RoutedRequest,
 ): Promise<JsonObject> {
   const object = prepareObject(mutated, run)
-  const changes = changesBetween(run.object, object)
   const reason = 'the API server sets the fields that it owns'
-  if (changes.length > 0) run.end({ outcome: 'changed', reason, changes })
+  run.endChange(run.object, object, { reason })
   run.object = object
 
   run.begin('object-validation', 'validation')
@@ -33,6 +31,7 @@ export async function prepareAndValidate(
   const errors = objectErrors(prepared, run)
   const [first] = errors
   if (first !== undefined) {
+    for (const error of errors) run.observer?.invalid(error.path, fieldErrorText(error))
     const place = request.locate?.(first.path, first.offset)
     run.end({ outcome: 'denied', reason: aggregate(errors.map(fieldErrorText)), place })
     const gvk = { ...mutated.resource.kind.gvk, kind: stringAt(object, 'kind') }
