@@ -1,0 +1,95 @@
+import type { ClusterState } from '../../chain/context.ts'
+import { nameOf, stringAt } from '../../chain/fields.ts'
+import { type BoundPolicy, bindPolicies } from '../../chain/policies/bind.ts'
+import type { InputObject } from '../../chain/source.ts'
+import type { JsonObject } from '../../json.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import type { GivenObject } from './gather.ts'
+import { BINDING, isAdmissionRule, kindOf, POLICY } from './kinds.ts'
+
+/** A policy under one binding, or under none. */
+export interface AppliedPolicy {
+  policy: BoundPolicy
+  /** Why it cannot be decided for any object that it matches. */
+  doubt?: string
+}
+
+/**
+ * Each policy once per binding. One without a binding has no effect in a cluster, but whoever scans
+ * with it wants its verdict, so it is taken to deny.
+ */
+export function applyPolicies(
+  { usable, given }: { usable: readonly InputObject[]; given: readonly GivenObject[] },
+  cluster: ClusterState,
+  remarks: ScanRemarks,
+): AppliedPolicy[] {
+  const of = <Each extends InputObject>(all: readonly Each[], kind: string) =>
+    all.filter((each) => kindOf(each) === kind && isAdmissionRule(each))
+  const { policies, orphans } = bindPolicies(of(usable, POLICY), of(usable, BINDING), cluster)
+  const sources = new Map(of(given, POLICY).map(({ object, from }) => [nameOf(object), from]))
+  const bound = new Set(
+    of(given, BINDING).map(({ object }) => stringAt(object, 'spec', 'policyName')),
+  )
+  for (const { name, policyName, place } of orphans) {
+    if (sources.has(policyName)) continue
+    const message = `binding ${name} names the policy ${JSON.stringify(policyName)}, which was not given`
+    if (cluster.isComplete) remarks.notice('unused-policy', message, place)
+    else remarks.fault(message, place)
+  }
+  return policies.flatMap((policy) => {
+    const { name, bindings, place } = policy
+    if (bindings.length > 0)
+      return bindings.map((each) => ({ policy: { ...policy, bindings: [each] } }))
+    if (bound.has(name)) return [withoutParams(policy, 'its binding cannot be used')]
+    if (sources.get(name) === 'libraries') return [denying(policy, given, cluster)]
+    if (cluster.isComplete) return [{ policy }]
+    remarks.notice(
+      'assumed',
+      'a policy without a binding denies; a cluster ignores it until it is bound',
+      place,
+    )
+    return [denying(policy, given, cluster)]
+  })
+}
+
+function denying(
+  policy: BoundPolicy,
+  given: readonly GivenObject[],
+  cluster: ClusterState,
+): AppliedPolicy {
+  const resource = policy.paramKind?.resource
+  if (resource === undefined) return { policy: withBinding(policy) }
+  const { kind } = resource.kind.gvk
+  const all = cluster.list(resource.gvr)
+  const from = (source: GivenObject['from']) => {
+    const ofKind = given.filter((each) => each.from === source && kindOf(each) === kind)
+    const names = new Set(ofKind.map(({ object }) => nameOf(object)))
+    return all.filter((each) => names.has(nameOf(each)))
+  }
+  // An application's ConfigMap among the scanned files was never meant as params.
+  const choices = [from('policies'), resource.kind.custom ? from('files') : [], from('libraries')]
+  const [params, ...others] = choices.find((each) => each.length > 0) ?? []
+  if (params === undefined || others.length > 0) {
+    const doubt = `no binding says which ${kind} holds its params; give a binding, or exactly one ${kind} with --policies`
+    return withoutParams(policy, doubt)
+  }
+  const paramRef = { name: nameOf(params), namespace: stringAt(params, 'metadata', 'namespace') }
+  return { policy: withBinding(policy, paramRef) }
+}
+
+function withoutParams(policy: BoundPolicy, doubt: string): AppliedPolicy {
+  return { policy: withBinding(policy), doubt }
+}
+
+function withBinding(policy: BoundPolicy, paramRef?: JsonObject): BoundPolicy {
+  const { name: policyName, place } = policy
+  const binding = {
+    name: '',
+    policyName,
+    place,
+    criteria: undefined,
+    paramRef,
+    validationActions: ['Deny'],
+  }
+  return { ...policy, bindings: [binding] }
+}

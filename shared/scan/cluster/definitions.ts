@@ -1,0 +1,49 @@
+import { groupVersionOf } from '../../chain/api-version.ts'
+import { stringAt } from '../../chain/fields.ts'
+import type { InputObject } from '../../chain/source.ts'
+import type { JsonObject } from '../../json.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import { paramKindsOf } from './gather.ts'
+import { DEFINITION, isAdmissionRule, isCustomGroup, kindOf } from './kinds.ts'
+
+/** Stand-ins for the CRDs of params that were given without one, as libraries often are. */
+export function assumedDefinitions(
+  given: readonly InputObject[],
+  remarks: ScanRemarks,
+): InputObject[] {
+  const definitions = given.filter((each) => kindOf(each) === DEFINITION)
+  const known = definitions.length
+  for (const { apiVersion, kind } of paramKindsOf(given.filter(isAdmissionRule))) {
+    const { group } = groupVersionOf(apiVersion)
+    const defines = ({ object: { spec } }: InputObject) =>
+      stringAt(spec, 'group') === group && stringAt(spec, 'names', 'kind') === kind
+    if (!isCustomGroup(group) || definitions.some(defines)) continue
+    const params = given.filter(
+      ({ object }) => object.apiVersion === apiVersion && object.kind === kind,
+    )
+    if (params.length === 0) continue
+    const isNamespaced = params.some(
+      ({ object }) => stringAt(object, 'metadata', 'namespace') !== '',
+    )
+    const scope = isNamespaced ? 'Namespaced' : 'Cluster'
+    definitions.push({ object: definitionOf(apiVersion, kind, scope) })
+    remarks.notice(
+      'assumed',
+      `the params of kind ${kind} have the scope ${scope} and are stored as written; give their CustomResourceDefinition to be sure`,
+    )
+  }
+  return definitions.slice(known)
+}
+
+function definitionOf(apiVersion: string, kind: string, scope: string): JsonObject {
+  const { group, version } = groupVersionOf(apiVersion)
+  const plural = `${kind.toLowerCase()}s`
+  const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
+  const versions = [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }]
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: DEFINITION,
+    metadata: { name: `${plural}.${group}` },
+    spec: { group, scope, names: { plural, kind }, versions },
+  }
+}

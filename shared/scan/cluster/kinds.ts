@@ -1,0 +1,60 @@
+import { ADMISSION_GROUP, groupVersionOf } from '../../chain/api-version.ts'
+import { stringAt } from '../../chain/fields.ts'
+import { isImagePolicy } from '../../chain/input/objects.ts'
+import type { InputObject } from '../../chain/source.ts'
+
+export const POLICY = 'ValidatingAdmissionPolicy'
+export const BINDING = `${POLICY}Binding`
+export const DEFINITION = 'CustomResourceDefinition'
+
+const RULE_KINDS = [POLICY, BINDING, 'MutatingAdmissionPolicy', 'MutatingAdmissionPolicyBinding']
+export const WEBHOOK_KINDS = ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']
+export const RBAC_KINDS = ['Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding']
+
+/** What admission reads whatever the policies are. */
+export const CLUSTER_KINDS: ReadonlySet<string> = new Set([
+  ...RULE_KINDS,
+  ...WEBHOOK_KINDS,
+  DEFINITION,
+  'ImageValidatingPolicy',
+  'NamespacedImageValidatingPolicy',
+  'PolicyException',
+  'Namespace',
+  'ServiceAccount',
+  'LimitRange',
+  'ResourceQuota',
+  'PriorityClass',
+  'RuntimeClass',
+  'StorageClass',
+  'IngressClass',
+])
+
+export function kindOf({ object }: InputObject): string {
+  return stringAt(object, 'kind')
+}
+
+/** True for an API group that only a CRD can serve. */
+export function isCustomGroup(group: string): boolean {
+  return group.includes('.') && !group.endsWith('.k8s.io')
+}
+
+export function groupOf({ object }: InputObject): string {
+  return groupVersionOf(stringAt(object, 'apiVersion')).group
+}
+
+/** True for an admission policy or a binding. */
+export function isAdmissionRule(input: InputObject): boolean {
+  return RULE_KINDS.includes(kindOf(input)) && groupOf(input) === ADMISSION_GROUP
+}
+
+/** True for what a scan applies, and does not judge. */
+export function isRule(input: InputObject): boolean {
+  return isAdmissionRule(input) || isImagePolicy(input)
+}
+
+/** `names` are written `Kind` or `Kind.group`, in any case. */
+export function isOfKinds(input: InputObject, names: readonly string[] = []): boolean {
+  if (names.length === 0) return false
+  const kind = kindOf(input).toLowerCase()
+  return names.some((name) => [kind, `${kind}.${groupOf(input)}`].includes(name.toLowerCase()))
+}

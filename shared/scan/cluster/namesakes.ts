@@ -1,0 +1,93 @@
+import { nameOf, stringAt, withMetadata } from '../../chain/fields.ts'
+import { identityOf, placed } from '../../chain/input/cluster.ts'
+import { mergePatch } from '../../chain/merge/merge-patch.ts'
+import type { InputObject } from '../../chain/source.ts'
+import { grouped } from '../../grouped.ts'
+import { isJsonEqual, type JsonObject } from '../../json.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import { type GivenObject, paramTest } from './gather.ts'
+import { isAdmissionRule, kindOf, POLICY } from './kinds.ts'
+
+/** Kustomize and Helm put a namespace on these too, which the API server ignores. */
+const CLUSTER_SCOPED =
+  /^(Namespace|CustomResourceDefinition|ClusterRole(Binding)?|(Priority|Runtime|Storage|Ingress)Class)$/
+
+/**
+ * One object for each name. A library's params yield to the user's, and a scanned Namespace or
+ * class is applied over the cluster's. Of any other two that differ, neither is used.
+ */
+export function withoutNamesakes(
+  given: readonly GivenObject[],
+  namespace: string | undefined,
+  remarks: ScanRemarks,
+): GivenObject[] {
+  const isParam = paramTest(given.filter(isAdmissionRule))
+  const all = given.map((each) => ({ ...each, object: inScope(each, namespace) }))
+  const named = groupsOf(all, ({ object }) => identityOf(object)).flatMap((group) => {
+    if (group.some(isAdmissionRule)) return agreed(group, remarks)
+    const own = group.filter(({ from }) => from !== 'libraries')
+    if (own.length === 0) return agreed(group, remarks)
+    return own.some(isParam) ? agreed(own, remarks) : applied(own, remarks)
+  })
+  return withoutSharedControls(named, remarks)
+}
+
+export function controlOf({ object }: InputObject): string {
+  return stringAt(object, 'metadata', 'labels', 'controlId')
+}
+
+function inScope(input: InputObject, namespace: string | undefined): JsonObject {
+  return isAdmissionRule(input) || CLUSTER_SCOPED.test(kindOf(input))
+    ? withMetadata(input.object, { namespace: undefined })
+    : placed(input.object, namespace)
+}
+
+function applied(group: readonly GivenObject[], remarks: ScanRemarks): GivenObject[] {
+  const parts = groupsOf(group, ({ from }) => from).map((part) => agreed(part, remarks))
+  if (parts.some((part) => part.length === 0)) return []
+  const [held, scanned] = parts.flat()
+  return held && scanned
+    ? [{ ...scanned, object: mergePatch(held.object, scanned.object) }]
+    : parts.flat()
+}
+
+function agreed([first, ...others]: readonly GivenObject[], remarks: ScanRemarks): GivenObject[] {
+  if (first === undefined) return []
+  const rival = others.find(({ object }) => !isJsonEqual(object, first.object))
+  if (rival === undefined) return [first]
+  const message = `${subjectOf(rival)} differs from the one at ${whereIs(first)}, so neither is used`
+  // Overlays often differ in these, and a check that depends on one becomes unknown.
+  if (kindOf(first) === 'ServiceAccount')
+    remarks.notice('info', message, rival.locate?.('metadata.name'))
+  else remarks.fault(message, rival.locate?.('metadata.name'))
+  return []
+}
+
+function withoutSharedControls(all: GivenObject[], remarks: ScanRemarks): GivenObject[] {
+  const labelled = all.filter((each) => kindOf(each) === POLICY && controlOf(each) !== '')
+  const dropped = new Set<GivenObject>()
+  for (const group of groupsOf(labelled, (each) => controlOf(each).toLowerCase())) {
+    const [first, ...rivals] = group
+    // The user's own policies may share a label: the cluster applies them all.
+    if (first === undefined || !group.some(({ from }) => from === 'libraries')) continue
+    for (const rival of rivals) {
+      const message = `control ${controlOf(first)} is claimed by both ${nameOf(rival.object)} and ${nameOf(first.object)} at ${whereIs(first)}, so neither is used; --skip one by its name`
+      remarks.fault(message, rival.locate?.('metadata.labels.controlId'))
+      dropped.add(first).add(rival)
+    }
+  }
+  return all.filter((each) => !dropped.has(each))
+}
+
+function subjectOf(input: InputObject): string {
+  return `${kindOf(input)} ${JSON.stringify(nameOf(input.object))}`
+}
+
+function whereIs({ locate }: InputObject): string {
+  const place = locate?.('metadata.name')
+  return `${place?.file}:${place?.line}`
+}
+
+function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[][] {
+  return [...grouped(items, keyOf).values()]
+}

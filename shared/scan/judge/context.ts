@@ -1,0 +1,49 @@
+import type { ChainContext, ClusterState } from '../../chain/context.ts'
+import { NAMESPACES } from '../../chain/match.ts'
+import { bareNamespace, SYSTEM_NAMESPACES } from '../../chain/server/cluster.ts'
+import { pastContext } from '../../chain/server/stored.ts'
+import { StatusError } from '../../chain/status.ts'
+import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
+import { namespaceDoubt } from './guesses.ts'
+
+/** The context of one request. It traces nothing, and turns every guess into a doubt. */
+export interface DoubtingContext extends ChainContext {
+  /** Keeps the first reason to distrust what is being evaluated. */
+  doubt(text: string): void
+  /** That reason, if there was one since the last call. */
+  takeDoubt(): string | undefined
+}
+
+export function assumptionDoubt(text: string): string {
+  return `it would have to assume that ${text}`
+}
+
+export function doubtingContext(cluster: ClusterState, now: number): DoubtingContext {
+  let first: string | undefined
+  let spent = 0
+  const doubt = (text: string) => {
+    first ??= text
+  }
+  return Object.assign(pastContext(cluster, now), {
+    isTraced: false,
+    doubt,
+    takeDoubt() {
+      const taken = first
+      first = undefined
+      return taken
+    },
+    assume: (text: string) => doubt(assumptionDoubt(text)),
+    namespace(name: string) {
+      const given = cluster.get(NAMESPACES, '', name)
+      if (given || (cluster.isComplete && !SYSTEM_NAMESPACES.has(name))) return given
+      if (!cluster.isComplete) doubt(namespaceDoubt(name))
+      return bareNamespace(name)
+    },
+    charge(cost: number) {
+      spent += cost
+      if (spent <= MAX_REQUEST_CEL_COST) return
+      const message = `the policies cost more than ${MAX_REQUEST_CEL_COST} in all, which may outlast the request`
+      throw new StatusError({ code: 504, reason: 'Timeout', message })
+    },
+  })
+}

@@ -1,0 +1,24 @@
+import type { StepLabel } from '../../chain/policies/select.ts'
+import type { UnplacedFinding } from '../ports.ts'
+import { API_SERVER } from '../report.ts'
+
+export const SERVER_LABEL: StepLabel = { name: API_SERVER }
+
+/** A finding that names no field yet. */
+export function findingOf(
+  { name, parent, param, place }: StepLabel,
+  verdict: UnplacedFinding['verdict'],
+  check: string,
+  message: string,
+): UnplacedFinding {
+  return {
+    verdict,
+    policy: name,
+    binding: parent || undefined,
+    param,
+    check,
+    checkPlace: place,
+    message,
+    fields: [],
+  }
+}

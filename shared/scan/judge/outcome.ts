@@ -1,0 +1,53 @@
+import type { ScanCluster } from '../cluster/load.ts'
+import type { ScanInput } from '../input.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import type { ScanReport } from '../report.ts'
+import { hasMatched, type ScanTally } from './tally.ts'
+
+/** The report, with everything that would otherwise make an empty scan look like a pass. */
+export function reportOf(
+  input: ScanInput,
+  cluster: ScanCluster,
+  tally: ScanTally,
+  remarks: ScanRemarks,
+): ScanReport {
+  const result = tally.result()
+  const hasPolicies = cluster.policies.length > 0
+  if (cluster.knownPolicies.length === 0)
+    remarks.fault(
+      'no policies were found: give them with --policies or --library, or put them among the files',
+    )
+  else if (!hasPolicies) remarks.fault('none of the policies is left to judge with')
+  if (tally.size === 0) remarks.fault('no objects were found to judge')
+  else if (hasPolicies) tellUnmatched(cluster, tally, remarks)
+  const { faults, notices } = remarks
+  const report = { files: input.files.map(({ name }) => name), ...result, faults, notices }
+  const { isStrict, failsOnWarnings } = input
+  return { exitCode: exitCodeOf(report, input), isStrict, failsOnWarnings, ...report }
+}
+
+function tellUnmatched(
+  { libraryPolicies }: ScanCluster,
+  tally: ScanTally,
+  remarks: ScanRemarks,
+): void {
+  const unused = tally.result().policies.filter(({ counts }) => !hasMatched(counts))
+  const own = unused.filter(({ name }) => !libraryPolicies.has(name))
+  for (const { name, place } of own)
+    remarks.notice('unused-policy', `policy ${name} matched no object`, place)
+  const others = unused.length - own.length
+  if (others > 0) remarks.notice('info', `${others} of the libraries' policies matched no object`)
+  for (const place of tally.uncovered)
+    remarks.notice('uncovered-file', 'no policy is about this file', place)
+}
+
+function exitCodeOf(
+  { faults, notices, counts }: Omit<ScanReport, 'exitCode'>,
+  { isStrict, failsOnWarnings }: ScanInput,
+): ScanReport['exitCode'] {
+  if (faults.length > 0) return 2
+  if (counts.fail > 0) return 1
+  if (counts.unknown > 0) return 2
+  const isLax = notices.some(({ type }) => type !== 'assumed' && type !== 'info')
+  return (isStrict && isLax) || (failsOnWarnings && counts.warn > 0) ? 1 : 0
+}

@@ -1,0 +1,36 @@
+import { nameOf, stringAt } from '../../chain/fields.ts'
+import type { ScanManifest } from '../input.ts'
+import type { ScanFinding, ScannedObject, ScanRegion } from '../report.ts'
+import type { FollowedFinding } from './verdicts.ts'
+
+/** What a report calls a manifest, and where it stands. */
+export function identify(
+  manifest: ScanManifest,
+  namespace: string,
+): Pick<ScannedObject, 'apiVersion' | 'kind' | 'name' | 'namespace' | 'place'> {
+  const { object } = manifest
+  return {
+    apiVersion: stringAt(object, 'apiVersion'),
+    kind: stringAt(object, 'kind'),
+    name: nameOf(object) || `${stringAt(object, 'metadata', 'generateName')}*`,
+    namespace,
+    place: manifest.locate([]),
+  }
+}
+
+export function placeFindings(
+  all: readonly FollowedFinding[],
+  manifest: ScanManifest,
+  whole: ScanRegion,
+): ScanFinding[] {
+  return all.map(({ finding, via }) => {
+    const { verdict, policy, binding, param, check, checkPlace, message } = finding
+    const fields = finding.fields.map(({ path, fix }) => ({
+      path,
+      fix,
+      place: manifest.locate(path),
+    }))
+    const place = fields[0]?.place ?? whole
+    return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }
+  })
+}

@@ -1,0 +1,125 @@
+import type { RequestAttributes } from '../../chain/context.ts'
+import type { ExpressionInput } from '../../chain/expressions/activation.ts'
+import { Evaluator } from '../../chain/expressions/evaluate.ts'
+import { NAMESPACES } from '../../chain/match.ts'
+import type { PolicyPrograms } from '../../chain/policies/compile.ts'
+import { namespaceSupplier } from '../../chain/policies/namespace.ts'
+import { type PolicyInvocation, underFailurePolicy } from '../../chain/policies/select.ts'
+import {
+  isCounted,
+  isDenying,
+  type PolicyFailure,
+  type PolicyFindings,
+  validate,
+} from '../../chain/policies/validate.ts'
+import { convertedTo } from '../../chain/review.ts'
+import type { JsonObject } from '../../json.ts'
+import { faultyFields } from '../blame/fields.ts'
+import { asWritten } from '../blame/written.ts'
+import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
+import type { DoubtingContext } from './context.ts'
+import { findingOf } from './finding.ts'
+import { guessedNamespace, namespaceDoubt } from './guesses.ts'
+
+/** Evaluates ValidatingAdmissionPolicies on one request, whose guessed parts are watched. */
+export class PolicyJudge {
+  readonly #request: RequestAttributes
+  readonly #written: JsonObject
+  readonly #context: DoubtingContext
+
+  constructor(request: RequestAttributes, written: JsonObject, context: DoubtingContext) {
+    this.#request = request
+    this.#written = written
+    this.#context = context
+  }
+
+  /** Throws `StatusError` once the request would have timed out. */
+  judge(invocation: PolicyInvocation): PolicyJudgement[] {
+    const { matched, params, label, policy } = invocation
+    const context = this.#context
+    context.takeDoubt()
+    const request = convertedTo(matched, this.#request, context)
+    const unconverted = context.takeDoubt()
+    if (unconverted !== undefined)
+      return [findingOf(label, 'unknown', 'matchConstraints', unconverted)]
+    const input = { matched, request, params, namespace: this.#namespace }
+    const found = this.#evaluate(invocation, policy.programs, input)
+    const doubt = context.takeDoubt()
+    if (doubt === undefined) return this.#verdicts(invocation, found, input)
+    const unknown = this.#undecided(invocation, input)
+    if (unknown[0]?.check === 'matchConditions') return unknown
+    const isCertain = ({ name }: PolicyFailure) =>
+      name.startsWith('validations[') && !unknown.some(({ check }) => check === name)
+    const failures = found.failures.filter(isCertain)
+    const other = found.failures.find(({ name }) => !name.startsWith('validations['))
+    if (other !== undefined) unknown.push(findingOf(label, 'unknown', other.name, doubt))
+    return [...this.#verdicts(invocation, { ...found, failures }, input), ...unknown]
+  }
+
+  readonly #namespace = (): JsonObject | null => {
+    const { resource, namespace } = this.#request
+    const { cluster, doubt } = this.#context
+    return resource.isNamespaced && !cluster.isComplete && !cluster.get(NAMESPACES, '', namespace)
+      ? guessedNamespace(namespace, () => doubt(namespaceDoubt(namespace)))
+      : namespaceSupplier(this.#request, this.#context)()
+  }
+
+  #evaluate({ policy }: PolicyInvocation, programs: PolicyPrograms, input: ExpressionInput) {
+    return validate(
+      programs,
+      input,
+      new Evaluator(this.#context, policy.places, programs.variables),
+    )
+  }
+
+  /** The checks that read a guess. Each runs alone, as a variable is evaluated for the first only. */
+  #undecided(invocation: PolicyInvocation, input: ExpressionInput): UnplacedFinding[] {
+    const { label, policy } = invocation
+    const alone = (check: string, validations: PolicyPrograms['validations']) => {
+      this.#evaluate(
+        invocation,
+        { ...policy.programs, validations, messages: [], annotations: [] },
+        input,
+      )
+      const doubt = this.#context.takeDoubt()
+      const place = policy.places(`spec.${check}`)
+      return doubt === undefined ? [] : [findingOf({ ...label, place }, 'unknown', check, doubt)]
+    }
+    const conditions = alone('matchConditions', [])
+    if (conditions.length > 0) return conditions
+    return policy.programs.validations.flatMap((each) => alone(each.name, [each]))
+  }
+
+  #verdicts(
+    invocation: PolicyInvocation,
+    { unmet, failures }: PolicyFindings,
+    input: ExpressionInput,
+  ): PolicyJudgement[] {
+    const { policy } = invocation
+    if (unmet !== undefined)
+      return [{ verdict: 'skip', policy: policy.name, reason: `match condition ${unmet} is false` }]
+    if (failures.length === 0) return [{ verdict: 'pass', policy: policy.name }]
+    return failures.map((failure) => {
+      if (isCounted(failure, policy)) return this.#finding(invocation, failure, input)
+      const reason = underFailurePolicy(policy, `${failure.name}: ${failure.message}`)
+      return { verdict: 'skip', policy: policy.name, reason }
+    })
+  }
+
+  #finding(
+    { label, policy, binding }: PolicyInvocation,
+    failure: PolicyFailure,
+    input: ExpressionInput,
+  ): UnplacedFinding {
+    const { name, index, message } = failure
+    const { programs, places } = policy
+    const { object } = input.request
+    const finding = findingOf(label, isDenying(failure, binding) ? 'fail' : 'warn', name, message)
+    const validation = programs.validations[index]
+    const isValidation = validation?.name === name
+    finding.checkPlace = places(isValidation ? validation.path : `spec.${name}`)
+    if (isValidation && object !== null)
+      finding.fields = asWritten(faultyFields({ programs, index, input }), object, this.#written)
+    return finding
+  }
+}

@@ -1,0 +1,97 @@
+import { type Catalog, DecodeError, type ServedResource } from '../../chain/catalog.ts'
+import { nameOf, stringAt, withMetadata } from '../../chain/fields.ts'
+import { identityOf, placed } from '../../chain/input/cluster.ts'
+import { requestFor } from '../../chain/input/request.ts'
+import { servedAs, Unsendable } from '../../chain/input/target.ts'
+import { userNamed } from '../../chain/input/user.ts'
+import type { InputObject } from '../../chain/source.ts'
+import { StatusError } from '../../chain/status.ts'
+import { isJsonEqual, type JsonObject } from '../../json.ts'
+import { objectsIn } from '../cluster/gather.ts'
+import type { ScanInput, ScanManifest } from '../input.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import type { ScanRequest } from './server.ts'
+
+/** Turns manifests into the requests that kubectl would send. */
+export class ScanClient {
+  readonly #input: ScanInput
+  readonly #catalog: Catalog
+  readonly #remarks: ScanRemarks
+  readonly #old = new Map<string, JsonObject>()
+  readonly #anybody = userNamed()
+  #hasUsedOld = false
+
+  constructor(input: ScanInput, catalog: Catalog, remarks: ScanRemarks) {
+    this.#input = input
+    this.#catalog = catalog
+    this.#remarks = remarks
+    for (const each of objectsIn(input.old ?? [], remarks)) this.#addOld(each)
+  }
+
+  /** Undefined, and a fault, if the manifest cannot be sent. */
+  requestOf({ object, input }: ScanManifest): ScanRequest | undefined {
+    try {
+      return this.#request(object)
+    } catch (thrown) {
+      const hasPath = thrown instanceof Unsendable || thrown instanceof DecodeError
+      if (!hasPath && !(thrown instanceof StatusError)) throw thrown
+      const isKind = hasPath && thrown.path === 'kind'
+      const advice = isKind ? `, or leave it out with --skip-kind ${stringAt(object, 'kind')}` : ''
+      this.#remarks.fault(thrown.message + advice, input.locate?.(hasPath ? thrown.path : ''))
+      return undefined
+    }
+  }
+
+  finish(): void {
+    if (this.#hasUsedOld || !this.#input.old?.length) return
+    this.#remarks.notice(
+      'assumed',
+      'every object is new, as none has the kind, namespace and name of one in --old',
+    )
+  }
+
+  #request(written: JsonObject): ScanRequest {
+    const { operation, user } = this.#input
+    const resource = servedAs(written, this.#catalog)
+    const own = stringAt(written, 'metadata', 'namespace')
+    const namespace = resource.isNamespaced ? own || this.#input.namespace || 'default' : ''
+    const old = this.#oldOf(written, resource)
+    const isOldKnown = old !== undefined || operation !== 'UPDATE'
+    const stored = isOldKnown ? old : this.#inScope(written)
+    const target = { resource, parent: resource, namespace, name: nameOf(written), stored }
+    const settings = { manifests: [], cluster: [], operation, user: user ?? this.#anybody }
+    const sent = requestFor({ object: written }, target, settings)
+    return { sent, written, isUserKnown: user !== undefined, isOldKnown }
+  }
+
+  #addOld({ object: written, locate }: InputObject): void {
+    const object = this.#inScope(written)
+    const identity = identityOf(object)
+    if (nameOf(object) === '') return
+    if (isJsonEqual(this.#old.get(identity) ?? object, object)) this.#old.set(identity, object)
+    else
+      this.#remarks.fault(
+        `--old has two different versions of ${nameOf(object)}`,
+        locate?.('metadata.name'),
+      )
+  }
+
+  #oldOf(written: JsonObject, resource: ServedResource): JsonObject | undefined {
+    const old = this.#old.size > 0 && this.#old.get(identityOf(this.#inScope(written)))
+    if (!old) return undefined
+    this.#hasUsedOld = true
+    if (old.apiVersion === written.apiVersion) return old
+    const { kind } = servedAs(old, this.#catalog)
+    return this.#catalog.convert(kind.withDefaults(kind.decode(old).object), kind, resource.kind)
+  }
+
+  #inScope(object: JsonObject): JsonObject {
+    const served = this.#catalog.resourceOf(
+      stringAt(object, 'apiVersion'),
+      stringAt(object, 'kind'),
+    )
+    return served?.isNamespaced === false
+      ? withMetadata(object, { namespace: undefined })
+      : placed(object, this.#input.namespace)
+  }
+}

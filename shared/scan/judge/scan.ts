@@ -1,0 +1,104 @@
+import { OBJECTS_AT_ONCE } from '../../limits/scan-results.ts'
+import { isOfKinds, isRule, kindOf } from '../cluster/kinds.ts'
+import { loadCluster, type ScanCluster } from '../cluster/load.ts'
+import type { ScanInput, ScanManifest } from '../input.ts'
+import type { ScanPorts } from '../ports.ts'
+import { readManifests } from '../read/manifests.ts'
+import { ScanRemarks } from '../remarks.ts'
+import type { ScanReport } from '../report.ts'
+import { loadWaivers, type Waivers } from '../waivers/waivers.ts'
+import { ManifestJudge } from './manifest.ts'
+import { reportOf } from './outcome.ts'
+import { identify, placeFindings } from './place.ts'
+import { ScanClient } from './requests.ts'
+import { ScanServer, type ServedRequest } from './server.ts'
+import { ScanTally } from './tally.ts'
+
+/** Judges every manifest of the files. Bad input is part of the report, and is never thrown. */
+export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<ScanReport> {
+  const { now } = ports
+  const remarks = new ScanRemarks()
+  remarks.take(input)
+  const cluster = await loadCluster(input, ports, remarks)
+  const waivers = await waiversOf(input, cluster, now)
+  const client = new ScanClient(input, cluster.chain.cluster.catalog, remarks)
+  const server = new ScanServer(cluster.chain, now, remarks)
+  const judge = new ManifestJudge(cluster, server, {
+    now,
+    hasControllers: input.hasControllers !== false,
+  })
+  const tally = new ScanTally(cluster.policies)
+  const waiting: Waiting[] = []
+  for (const { manifest, files } of manifestsOf(input, remarks)) {
+    await ports.progress?.({ objects: tally.size, files })
+    const request = client.requestOf(manifest)
+    if (request === undefined) continue
+    const served = await server.serve(request)
+    server.keep(served)
+    waiting.push({ manifest, served })
+    if (!cluster.images || waiting.length === OBJECTS_AT_ONCE)
+      await judgeAll(waiting.splice(0), judge, waivers, tally)
+  }
+  await judgeAll(waiting, judge, waivers, tally)
+  client.finish()
+  remarks.take(waivers.finish())
+  return reportOf(input, cluster, tally, remarks)
+}
+
+interface Waiting {
+  manifest: ScanManifest
+  served: ServedRequest
+}
+
+/** Side by side, since images may need a registry, but counted in the order of the input. */
+async function judgeAll(
+  waiting: readonly Waiting[],
+  judge: ManifestJudge,
+  waivers: Waivers,
+  tally: ScanTally,
+): Promise<void> {
+  const judged = await Promise.all(
+    waiting.map(async (each) => [each, await judge.judge(each.served)] as const),
+  )
+  for (const [{ manifest, served }, { verdicts, asked }] of judged) {
+    const object = identify(manifest, served.sent.namespace ?? '')
+    const placed = placeFindings(verdicts.findings, manifest, object.place)
+    tally.add({
+      findings: waivers.apply(manifest, object, placed, asked),
+      ...object,
+      ...verdicts.others,
+    })
+  }
+}
+
+/** The manifests to judge, each with the number of files that are done. */
+function* manifestsOf(input: ScanInput, remarks: ScanRemarks) {
+  const skipped = new Map<string, number>()
+  for (const [files, file] of input.files.entries()) {
+    for (const each of readManifests(file)) {
+      if (!('object' in each)) remarks.fault(each.message, each.place)
+      else if (isOfKinds(each.input, input.skipKinds))
+        skipped.set(kindOf(each.input), (skipped.get(kindOf(each.input)) ?? 0) + 1)
+      else if (!isRule(each.input)) yield { manifest: each, files }
+    }
+  }
+  for (const [kind, count] of skipped)
+    remarks.notice('info', `--skip-kind leaves out ${count} of kind ${kind}`)
+}
+
+function waiversOf(
+  { baseline, files }: ScanInput,
+  cluster: ScanCluster,
+  now: number,
+): Promise<Waivers> {
+  const applied = new Set(cluster.policies.map(({ name }) => name))
+  return loadWaivers({
+    exceptions: cluster.exceptions,
+    baseline,
+    policies: cluster.knownPolicies,
+    isApplied: (policy) => applied.has(policy),
+    files: files.map(({ name }) => name),
+    now,
+    minor: cluster.chain.cluster.minor,
+  })
+}

@@ -1,0 +1,100 @@
+import type { RequestAttributes } from '../../chain/context.ts'
+import { fieldAt } from '../../chain/fields.ts'
+import { matchRequest, NAMESPACES } from '../../chain/match.ts'
+import {
+  type PolicyInvocation,
+  type PolicySelection,
+  selectPolicies,
+} from '../../chain/policies/select.ts'
+import { MAX_REMEMBERED_SELECTIONS } from '../../limits/scan-results.ts'
+import type { AppliedPolicy } from '../cluster/bindings.ts'
+import type { PolicyJudgement } from '../ports.ts'
+import type { DoubtingContext } from './context.ts'
+import { findingOf } from './finding.ts'
+
+/** The policies to evaluate for a request, and what matching alone says of the others. */
+export interface SelectedPolicies {
+  invocations: PolicyInvocation[]
+  settled: PolicyJudgement[]
+}
+
+/** Matches the policies once for all requests that their rules and selectors cannot tell apart. */
+export class PolicySelector {
+  readonly #applied: readonly AppliedPolicy[]
+  readonly #labels: readonly string[]
+  readonly #names: ReadonlySet<string>
+  readonly #known = new Map<string, SelectedPolicies>()
+
+  constructor(applied: readonly AppliedPolicy[]) {
+    const criteria = applied
+      .flatMap(({ policy }) => [policy, ...policy.bindings])
+      .flatMap((each) => each.criteria ?? [])
+    const labels = criteria.flatMap(
+      ({ objectSelector: { matchLabels = {}, matchExpressions = [] } }) => [
+        ...Object.keys(matchLabels),
+        ...matchExpressions.map(({ key }) => key),
+      ],
+    )
+    const rules = criteria.flatMap((each) => [...(each.rules ?? []), ...each.excluded])
+    this.#applied = applied
+    this.#labels = [...new Set(labels)]
+    this.#names = new Set(rules.flatMap(({ resourceNames }) => resourceNames))
+  }
+
+  select(request: RequestAttributes, context: DoubtingContext): SelectedPolicies {
+    const key = this.#keyOf(request)
+    const known = this.#known.get(key)
+    if (known !== undefined) return known
+    const all = this.#applied.flatMap((each) => selectOne(each, request, context))
+    const selected = {
+      invocations: all.filter((each) => 'status' in each),
+      settled: all.filter((each) => 'verdict' in each),
+    }
+    if (this.#known.size === MAX_REMEMBERED_SELECTIONS) this.#known.clear()
+    // A namespaceSelector reads a Namespace's own labels, which the key does not hold.
+    if (request.resource.gvr.resource !== NAMESPACES.resource) this.#known.set(key, selected)
+    return selected
+  }
+
+  #keyOf({ resource, operation, namespace, name, object, oldObject }: RequestAttributes): string {
+    const labels = this.#labels.map((key) =>
+      [object, oldObject].map((each) => fieldAt(each, 'metadata', 'labels', key)),
+    )
+    return JSON.stringify([
+      resource.gvr,
+      operation,
+      namespace,
+      this.#names.has(name) && name,
+      labels,
+    ])
+  }
+}
+
+function selectOne(
+  applied: AppliedPolicy,
+  request: RequestAttributes,
+  context: DoubtingContext,
+): (PolicyInvocation | PolicyJudgement)[] {
+  const { policy } = applied
+  const selections = selectPolicies({ policies: [policy], orphans: [] }, request, context)
+  const isMatched = selections.some(({ status }) => status !== 'skipped')
+  const doubt = context.takeDoubt() ?? (isMatched ? applied.doubt : undefined)
+  if (doubt === undefined) return selections.map(settle)
+  const [binding] = policy.bindings
+  // The policy is matched first, but its binding may rule the request out without any guess.
+  const match = binding?.criteria && matchRequest(binding.criteria, request, context)
+  // An unknown paramKind refuses requests before any binding is looked at.
+  const reachesBinding = policy.paramKind === undefined || policy.paramKind.resource !== undefined
+  const isCertain = context.takeDoubt() === undefined && reachesBinding
+  if (isCertain && match?.isMatch === false)
+    return [{ verdict: 'skip', policy: policy.name, reason: `in the binding, ${match.reason}` }]
+  const label = { name: policy.name, parent: binding?.name ?? '', place: binding?.place }
+  return [findingOf(label, 'unknown', 'binding', doubt)]
+}
+
+function settle(selection: PolicySelection): PolicyInvocation | PolicyJudgement {
+  if (selection.status === 'run') return selection
+  const { label, reason, error } = selection
+  if (error === undefined) return { verdict: 'skip', policy: label.name, reason }
+  return findingOf(label, 'fail', 'binding', error)
+}

@@ -1,0 +1,141 @@
+import { scriptedAnswerer } from '../../chain/answers/scripted.ts'
+import type { ClusterState, RequestAttributes } from '../../chain/context.ts'
+import { nameOf, stringAt } from '../../chain/fields.ts'
+import { fixedRandom } from '../../chain/generated.ts'
+import { mergedList } from '../../chain/input/cluster.ts'
+import { stepsOf } from '../../chain/input/objects.ts'
+import { storageKeyOf } from '../../chain/server/cluster.ts'
+import { type GroupResource, resourceText } from '../../chain/status.ts'
+import type { AdmissionChain, ChainObserver, ChainRequest, ChainResult } from '../../chain/types.ts'
+import type { JsonObject } from '../../json.ts'
+import type { UnplacedFinding } from '../ports.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import { assumptionDoubt } from './context.ts'
+import { findingOf, SERVER_LABEL } from './finding.ts'
+import { USER_DOUBT } from './guesses.ts'
+import { watched } from './watch.ts'
+
+/** A request, and how much of it the input has given. */
+export interface ScanRequest {
+  sent: ChainRequest
+  written: JsonObject
+  isUserKnown: boolean
+  /** False for an UPDATE in which the manifest stands in for the stored object. */
+  isOldKnown: boolean
+}
+
+/** What the API server makes of a request before it asks any validating policy. */
+export interface ServedRequest extends ScanRequest {
+  /** Undefined if no policy would get to see it. */
+  seen: RequestAttributes | undefined
+  findings: UnplacedFinding[]
+}
+
+const QUOTAS = { group: '', resource: 'resourcequotas' }
+
+/** The API server's own part in a scan: decoding, defaults, mutation, validation, in-tree plugins. */
+export class ScanServer {
+  readonly #chain: AdmissionChain
+  readonly #now: number
+  readonly #remarks: ScanRemarks
+  readonly #answer = scriptedAnswerer({})
+  /** Scanned objects that leave less for later ones, by resource and storage key. */
+  readonly #rivals = new Map<string, Map<string, JsonObject>>()
+
+  constructor(chain: AdmissionChain, now: number, remarks: ScanRemarks) {
+    this.#chain = chain
+    this.#now = now
+    this.#remarks = remarks
+  }
+
+  async serve({ sent, written, isUserKnown, isOldKnown }: ScanRequest): Promise<ServedRequest> {
+    const served: ServedRequest = {
+      sent,
+      written,
+      isUserKnown,
+      isOldKnown,
+      seen: undefined,
+      findings: [],
+    }
+    const doubts = new Set<string>()
+    const observer: ChainObserver = {
+      validating(request) {
+        served.seen = { ...request, user: sent.user }
+      },
+      invalid(path, message) {
+        const fields = path === '' ? [] : [{ path: stepsOf(path, written) }]
+        served.findings.push({ ...findingOf(SERVER_LABEL, 'fail', 'validation', message), fields })
+      },
+      assumed: (text, stage) => {
+        if (stage === 'mutating-policy') doubts.add(assumptionDoubt(text))
+        else this.#remarks.notice('assumed', text)
+      },
+    }
+    const user = isUserKnown
+      ? sent.user
+      : watched(
+          sent.user,
+          () => true,
+          () => doubts.add(USER_DOUBT),
+        )
+    const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
+    const result = await this.#chain.admit({ ...sent, user }, ports, this.#without(sent))
+    const [doubt] = doubts
+    if (doubt !== undefined && result.steps.some(({ stage }) => stage === 'mutating-policy')) {
+      const message = `a MutatingAdmissionPolicy may change the object: ${doubt}`
+      return {
+        ...served,
+        seen: undefined,
+        findings: [findingOf(SERVER_LABEL, 'unknown', 'mutation', message)],
+      }
+    }
+    if (served.findings.length === 0) served.findings = objectionsIn(result)
+    return served
+  }
+
+  /** Keeps an object that counts against a quota or holds a node port. */
+  keep({ seen, findings }: ServedRequest): void {
+    if (!seen?.object || findings.some(({ verdict }) => verdict === 'fail')) return
+    const { resource, namespace, object } = seen
+    const name = resourceText(resource.gvr)
+    const hasPorts = name === 'services' && stringAt(object, 'spec', 'type') !== 'ClusterIP'
+    if (!hasPorts && !(namespace && this.#chain.cluster.list(QUOTAS, namespace).length > 0)) return
+    const kept = this.#rivals.get(name) ?? new Map<string, JsonObject>()
+    this.#rivals.set(name, kept.set(storageKeyOf(object), object))
+  }
+
+  /** The cluster may hold the very object that is scanned, which must not stand in its own way. */
+  #without({ resource: own, namespace = '', name, object }: ChainRequest): ClusterState {
+    const { cluster } = this.#chain
+    const key = `${namespace}/${name ?? nameOf(object)}`
+    const isOwn = ({ group, resource }: GroupResource) =>
+      resource === own.resource && group === own.group
+    return {
+      ...cluster,
+      get: (resource, within, named) =>
+        isOwn(resource) && `${within}/${named}` === key
+          ? undefined
+          : cluster.get(resource, within, named),
+      list: (resource, within) => {
+        const held = cluster.list(resource, within)
+        if (!isOwn(resource)) return held
+        return mergedList(held, this.#rivals.get(resourceText(own)), within).filter(
+          (each) => storageKeyOf(each) !== key,
+        )
+      },
+    }
+  }
+}
+
+function objectionsIn({
+  status,
+  steps,
+  refusedAt,
+  warnings,
+  verdict,
+}: ChainResult): UnplacedFinding[] {
+  const findings = warnings.map((text) => findingOf(SERVER_LABEL, 'warn', 'warning', text))
+  if (verdict === 'admitted') return findings
+  const stage = steps[refusedAt ?? -1]?.name ?? 'request'
+  return [findingOf(SERVER_LABEL, 'fail', stage, status.message), ...findings]
+}

@@ -1,0 +1,111 @@
+import { MAX_LISTED_RESULTS } from '../../limits/scan-results.ts'
+import {
+  API_SERVER,
+  type ScanFinding,
+  type ScannedObject,
+  type ScanPolicy,
+  type ScanReport,
+  type VerdictCounts,
+} from '../report.ts'
+
+type Standing = keyof VerdictCounts
+
+const WORST_FIRST: readonly Standing[] = ['fail', 'unknown', 'warn', 'waived', 'pass', 'skip']
+
+const SERVER: ScanPolicy = {
+  name: API_SERVER,
+  kind: '',
+  description: "The API server's own validation and its built-in admission plugins",
+}
+
+/** Counts verdicts, and keeps as many objects as a report can hold. */
+export class ScanTally {
+  readonly #policies: ReadonlyMap<string, ScanReport['policies'][number]>
+  readonly #counts = noCounts()
+  readonly #objects: ScannedObject[] = []
+  /** Whether a policy had anything to say about each file, and its first object. */
+  readonly #files = new Map<string, ScannedObject['place'] | 'covered'>()
+  #listed = 0
+  #unlisted = 0
+
+  constructor(policies: readonly ScanPolicy[]) {
+    this.#policies = new Map(
+      [...policies, SERVER].map((each) => [each.name, { ...each, counts: noCounts() }]),
+    )
+  }
+
+  get size(): number {
+    return this.#objects.length + this.#unlisted
+  }
+
+  /** The first object of each file that no policy is about. */
+  get uncovered(): ScannedObject['place'][] {
+    return [...this.#files.values()].filter((each) => each !== 'covered')
+  }
+
+  add(judged: Omit<ScannedObject, 'verdict'>): void {
+    const { apiVersion, kind, name, namespace, place, findings, passed, skipped } = judged
+    let verdict: ScannedObject['verdict'] = passed.length > 0 ? 'pass' : 'skip'
+    for (const policy of passed) this.#count(policy, 'pass')
+    for (const { policy } of skipped) this.#count(policy, 'skip')
+    for (const [policy, standing] of standingsOf(findings)) {
+      this.#count(policy, standing)
+      if (standing !== 'waived') verdict = worseOf(verdict, standing)
+    }
+    const isCovered =
+      passed.length > 0 ||
+      findings.some((each) => each.policy !== API_SERVER || each.verdict !== 'warn')
+    if (isCovered || !this.#files.has(place.file))
+      this.#files.set(place.file, isCovered ? 'covered' : place)
+    // Half of the room is kept for the objects that decide the exit code.
+    const room = MAX_LISTED_RESULTS / (verdict === 'fail' || verdict === 'unknown' ? 1 : 2)
+    if (this.#listed >= room) this.#unlisted++
+    else {
+      this.#listed += 1 + findings.length
+      this.#objects.push({
+        apiVersion,
+        kind,
+        name,
+        namespace,
+        place,
+        verdict,
+        findings,
+        passed,
+        skipped,
+      })
+    }
+  }
+
+  result(): Pick<ScanReport, 'objects' | 'unlisted' | 'policies' | 'counts'> {
+    const policies = [...this.#policies.values()].filter(
+      ({ name, counts }) => name !== API_SERVER || hasMatched(counts),
+    )
+    return { objects: this.#objects, unlisted: this.#unlisted, policies, counts: this.#counts }
+  }
+
+  #count(policy: string, standing: Standing): void {
+    const counts = this.#policies.get(policy)?.counts
+    if (counts !== undefined) counts[standing]++
+    this.#counts[standing]++
+  }
+}
+
+export function hasMatched(counts: VerdictCounts): boolean {
+  return WORST_FIRST.some((each) => each !== 'skip' && counts[each] > 0)
+}
+
+function standingsOf(findings: readonly ScanFinding[]): Map<string, Standing> {
+  const standings = new Map<string, Standing>()
+  for (const { policy, verdict, waiver } of findings) {
+    standings.set(policy, worseOf(standings.get(policy) ?? 'skip', waiver ? 'waived' : verdict))
+  }
+  return standings
+}
+
+function worseOf<Each extends Standing>(a: Each, b: Each): Each {
+  return WORST_FIRST.indexOf(a) <= WORST_FIRST.indexOf(b) ? a : b
+}
+
+function noCounts(): VerdictCounts {
+  return { pass: 0, fail: 0, warn: 0, skip: 0, unknown: 0, waived: 0 }
+}

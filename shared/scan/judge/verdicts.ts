@@ -1,0 +1,53 @@
+import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
+import { API_SERVER, type SkippedPolicy } from '../report.ts'
+
+/** A finding about a manifest, or about what a controller makes of it. */
+export interface FollowedFinding {
+  finding: UnplacedFinding
+  via: string | undefined
+}
+
+/** What the policies say about one manifest, under all their bindings and down to its Pods. */
+export class ObjectVerdicts {
+  readonly findings: FollowedFinding[] = []
+  readonly #policies = new Map<string, 'found' | 'passed' | SkippedPolicy>()
+  isRefused = false
+
+  add(judgement: PolicyJudgement, via?: string): void {
+    const { policy } = judgement
+    const known = this.#policies.get(policy)
+    if (judgement.verdict === 'skip') {
+      if (known === undefined) this.#policies.set(policy, judgement)
+    } else if (judgement.verdict === 'pass') {
+      if (known !== 'found') this.#policies.set(policy, 'passed')
+    } else if (via === undefined || !this.#repeats(judgement, via)) {
+      this.#policies.set(policy, 'found')
+      this.findings.push({ finding: judgement, via })
+      this.isRefused ||= judgement.verdict === 'fail'
+    }
+  }
+
+  /** True once a policy has matched. */
+  hasHeard(policy: string): boolean {
+    return typeof this.#policies.get(policy) === 'string'
+  }
+
+  get others(): { passed: string[]; skipped: SkippedPolicy[] } {
+    const passed: string[] = []
+    const skipped: SkippedPolicy[] = []
+    this.#policies.forEach((state, policy) => {
+      if (state === 'passed') passed.push(policy)
+      else if (state !== 'found') skipped.push(state)
+    })
+    return { passed, skipped }
+  }
+
+  /** A Pod has the faults of its template. And nobody reads the warnings that a controller gets. */
+  #repeats({ policy, verdict }: UnplacedFinding, via: string): boolean {
+    if (policy === API_SERVER) return verdict === 'warn'
+    return this.findings.some(
+      (each) =>
+        each.via !== via && each.finding.policy === policy && each.finding.verdict === verdict,
+    )
+  }
+}

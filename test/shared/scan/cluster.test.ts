@@ -1,0 +1,180 @@
+import { describe, expect, test } from 'vitest'
+import { object, pod, told } from './objects.ts'
+import { about, binding, policy, scanned, yamlOf } from './scanned.ts'
+
+const POD = yamlOf(pod())
+const GOOD = policy('good', 'true')
+const WIDGET = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' } }
+const library = (...objects: object[]) => ({
+  libraries: [{ name: 'library.yaml', text: yamlOf(...objects) }],
+})
+const control = (name: string, controlId: string) => ({
+  ...policy(name, 'false'),
+  metadata: { name, labels: { controlId } },
+})
+
+describe('a scan never passes in silence', () => {
+  test.each([
+    ['no policies', POD, [], 'no policies were found'],
+    ['no objects', '# nothing\n', [GOOD], 'no objects'],
+    ['nothing but policies', yamlOf(GOOD), [], 'no objects'],
+  ])('%s', async (_, text, policies, says) => {
+    expect(await scanned(text, policies)).toMatchObject({
+      exitCode: 2,
+      faults: [{ message: expect.stringContaining(says) }],
+    })
+  })
+
+  test.each([
+    ['broken YAML', 'a: [\n', ''],
+    ['a document that is no object', 'replicas: 1\n', 'not a Kubernetes object'],
+    ['an unknown kind', yamlOf(WIDGET), '--skip-kind Widget'],
+    ['a policy that does not compile', yamlOf(policy('p', 'objet.a')), 'undeclared reference'],
+    [
+      'a policy with a misspelled field',
+      yamlOf(policy('p', 'true', { matchCondition: [] })),
+      'unknown field',
+    ],
+    [
+      'a policy of a version that is not served',
+      yamlOf({ ...policy('p', 'false'), apiVersion: 'admissionregistration.k8s.io/v2' }),
+      'no matches for kind',
+    ],
+    ['a binding without its policy', yamlOf(binding('absent')), 'was not given'],
+    [
+      'two policies of one name',
+      yamlOf(policy('p', 'false'), policy('p', '1 > 2')),
+      'neither is used',
+    ],
+    [
+      'two Namespaces of one name',
+      yamlOf(object('Namespace', 'a'), object('Namespace', 'a', {}, { labels: { a: 'b' } })),
+      'neither is used',
+    ],
+  ])('%s is told with its place, and the rest is judged', async (_, bad, says) => {
+    const report = await scanned({ 'app.yaml': POD, 'bad.yaml': bad }, [GOOD])
+    expect(report).toMatchObject({
+      exitCode: 2,
+      faults: [{ message: expect.stringContaining(says), place: { file: 'bad.yaml' } }],
+    })
+    expect(report.objects[0]?.verdict).toBe('pass')
+  })
+
+  test.each([
+    ['unused-policy', {}, [GOOD, policy('p', 'false', about(['services']))]],
+    [
+      'uncovered-file',
+      { 'b.yaml': yamlOf(object('ConfigMap', 'b')) },
+      [policy('good', 'true', about(['pods']))],
+    ],
+  ])('an %s is told, and fails a strict scan', async (type, more, policies) => {
+    const files = { 'app.yaml': POD, ...more }
+    const report = await scanned(files, policies)
+    expect(report).toMatchObject({
+      exitCode: 0,
+      notices: expect.arrayContaining([expect.objectContaining({ type })]),
+    })
+    expect((await scanned(files, policies, { isStrict: true })).exitCode).toBe(1)
+  })
+
+  test.each(['Widget', 'widget.example.com'])(
+    'the kind %s can be left out, which is told',
+    async (kind) => {
+      const { exitCode, notices } = await scanned(yamlOf(pod(), WIDGET), [GOOD], {
+        skipKinds: [kind],
+      })
+      expect(exitCode).toBe(0)
+      expect(notices.map(({ message }) => message)).toContain(
+        '--skip-kind leaves out 1 of kind Widget',
+      )
+    },
+  )
+})
+
+describe('the cluster is made of the input', () => {
+  test('a policy counts wherever it stands, and once if it is given twice', async () => {
+    const rules = [policy('p', 'false'), binding('p')]
+    const report = await scanned(
+      { 'a.yaml': POD, 'z.yaml': yamlOf(...rules, policy('q', 'false')) },
+      rules,
+    )
+    expect([report.faults, told(report)]).toEqual([
+      [],
+      ['fail p validations[0]', 'fail q validations[0]'],
+    ])
+  })
+
+  test('a scanned Namespace is applied over the one of the cluster', async () => {
+    const namespace = (labels: object) => object('Namespace', 'default', {}, { labels })
+    const check =
+      "namespaceObject.metadata.labels.a + namespaceObject.metadata.labels.b == 'newkept'"
+    const report = await scanned(yamlOf(pod(), namespace({ a: 'new' })), [
+      policy('p', check, about(['pods'])),
+      namespace({ a: 'old', b: 'kept' }),
+    ])
+    expect(report).toMatchObject({ exitCode: 0, counts: { pass: 1 } })
+  })
+
+  test.each([
+    [false, 'fail'],
+    [true, 'skip'],
+  ])(
+    'in a cluster that is complete (%s), a policy without a binding gives %s',
+    async (isComplete, verdict) => {
+      expect((await scanned(POD, [policy('p', 'false')], { isComplete })).objects).toMatchObject([
+        { verdict },
+      ])
+    },
+  )
+})
+
+describe('libraries', () => {
+  const gate = policy('p', 'params.isOpen == true', {
+    ...about(['pods']),
+    paramKind: { apiVersion: 'example.com/v1', kind: 'Widget' },
+  })
+  const params = (isOpen: boolean, name = 'w') => ({ ...WIDGET, metadata: { name }, isOpen })
+
+  test.each([
+    ['come with their params', [params(false)], [], 'fail'],
+    ["yield to the user's params of the same name", [params(false)], [params(true)], 'pass'],
+    ['and to those of another name', [params(false)], [params(true, 'own')], 'pass'],
+    ['do not choose between two params', [params(true), params(true, 'other')], [], 'unknown'],
+    ['cannot judge without params', [], [], 'unknown'],
+  ])('%s', async (_, shipped, own, verdict) => {
+    expect(await scanned(POD, own, library(gate, ...shipped))).toMatchObject({
+      faults: [],
+      objects: [{ verdict }],
+    })
+  })
+
+  test('a scanned file cannot replace the params that it is judged by', async () => {
+    const report = await scanned(yamlOf(pod(), params(true)), [gate, params(false)])
+    expect(report).toMatchObject({ exitCode: 2, counts: { pass: 0 } })
+  })
+
+  test.each([
+    ['two policies of one control are a fault, and neither judges', {}, 2, ['c']],
+    ['one of them can be left out by name', { skip: ['a'] }, 1, ['b', 'c']],
+    ['a control is chosen by its id, in any case', { only: ['c-2'] }, 1, ['c']],
+    ['an id that no policy has is a fault', { only: ['C-2', 'C-3'] }, 2, ['c']],
+    ['so is leaving out every policy', { skip: ['C-1', 'C-2'] }, 2, []],
+  ])('%s', async (_, more, exitCode, judging) => {
+    const report = await scanned(POD, [], {
+      ...library(control('a', 'C-1'), control('b', 'C-1'), control('c', 'C-2')),
+      ...more,
+    })
+    expect([report.exitCode, told(report)]).toEqual([
+      exitCode,
+      judging.map((name) => `fail ${name} validations[0]`),
+    ])
+  })
+
+  test('a strict scan does not expect all of a library to match', async () => {
+    const report = await scanned(POD, [], {
+      ...library(GOOD, policy('p', 'false', about(['services']))),
+      isStrict: true,
+    })
+    expect(report.exitCode).toBe(0)
+  })
+})
