@@ -15,3 +15,15 @@ export const MAX_PARENT_DISTANCE = 100
 
 /** Places, fields, notices or causes in a folded list: the rest would push the verdict off the screen. */
 export const MAX_FOLDED_ITEMS = 5
+
+/** A Markdown report, characters: GitHub refuses a comment of more than 65,536. */
+export const MAX_MARKDOWN_CHARS = 60_000
+
+/** One message or name in Markdown, characters: no single finding may use up a section. */
+export const MAX_MARKDOWN_SPAN_CHARS = 400
+
+/** Further locations of one SARIF result: GitHub shows no more. */
+export const MAX_RELATED_LOCATIONS = 100
+
+/** Groups or findings that the HTML page draws at a time: keeps typing in its search smooth. */
+export const PAGE_BATCH_ITEMS = 50

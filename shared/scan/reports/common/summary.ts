@@ -109,7 +109,7 @@ function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTal
 }
 
 /** `3 objects in 2 files against 4 policies`. */
-export function scopeText({ objects, unlisted, files, policies }: ScanReport): string {
+function scopeText({ objects, unlisted, files, policies }: ScanReport): string {
   const applied = policies.filter(({ name }) => name !== API_SERVER).length
   const scanned = `${counted(objects.length + unlisted, 'object')} in ${counted(files.length, 'file')}`
   return `${scanned} against ${counted(applied, 'policy', 'policies')}`

@@ -1,12 +1,12 @@
-import { counted, numberText } from '../../../chain/display/numbers.ts'
-import type { InputFault } from '../../../chain/source.ts'
+import { numberText } from '../../../chain/display/numbers.ts'
 import type { ScanReport } from '../../report.ts'
 import { chunked } from '../common/chunks.ts'
 import { printable } from '../common/escape.ts'
 import { Excerpts } from '../common/excerpt.ts'
 import { findingsOf } from '../common/groups.ts'
+import { problemsOf } from '../common/problems.ts'
 import type { ReportSettings } from '../common/settings.ts'
-import { figuresOf, isFailing, type ScanOutcome, summaryOf } from '../common/summary.ts'
+import { figuresOf, type ScanOutcome, summaryOf } from '../common/summary.ts'
 import { faultText, findingLine, type PolicyTitles, policyTitles } from '../common/words.ts'
 import { fileSections } from './files.ts'
 import { MARGIN, Pen, type PenStyle } from './pen.ts'
@@ -49,14 +49,9 @@ function* summaryLines(report: ScanReport, pen: Pen, titleOf: PolicyTitles): Gen
 }
 
 function* quietLines(report: ScanReport): Generator<string> {
-  const { faults, notices, unlisted, exitCode } = report
   const titleOf = policyTitles(report)
-  const line = (label: string, { place, message }: InputFault) =>
-    printable(faultText({ place, message: `${label}: ${message}` }))
   for (const found of findingsOf(report)) yield printable(findingLine(found, titleOf))
-  for (const notice of notices) if (isFailing(notice, report)) yield line('fail', notice)
-  for (const fault of faults) yield line('error', fault)
-  if (unlisted > 0 && exitCode !== 0) {
-    yield `${summaryOf(report).sentence} Not listed: ${counted(unlisted, 'object')}.`
+  for (const { place, status, message } of problemsOf(report)) {
+    yield printable(faultText({ place, message: `${status}: ${message}` }))
   }
 }

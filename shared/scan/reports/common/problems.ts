@@ -1,0 +1,39 @@
+import { counted } from '../../../chain/display/numbers.ts'
+import type { InputFault } from '../../../chain/source.ts'
+import type { ScanFinding, ScanNotice, ScanReport } from '../../report.ts'
+import { isFailing, summaryOf } from './summary.ts'
+
+/** A reason for an exit code other than 0 that is not a listed finding. */
+export interface ScanProblem extends InputFault {
+  status: 'fail' | 'error'
+}
+
+/** True for a finding that keeps this scan from passing. */
+export function isBlocking({ verdict, waiver }: ScanFinding, report: ScanReport): boolean {
+  return !waiver && (verdict !== 'warn' || report.failsOnWarnings === true)
+}
+
+/** A format that shows these and the blocking findings cannot look green unless the scan passed. */
+export function problemsOf(report: ScanReport): ScanProblem[] {
+  const { exitCode, faults, notices, objects, unlisted } = report
+  if (exitCode === 0) return []
+  const failing = notices.filter((notice) => isFailing(notice, report))
+  const problems = [
+    ...faults.map((fault): ScanProblem => ({ ...fault, status: 'error' })),
+    ...failing.map((notice): ScanProblem => ({ ...notice, status: 'fail' })),
+  ]
+  const isExplained =
+    problems.length > 0 ||
+    objects.some(({ findings }) => findings.some((each) => isBlocking(each, report)))
+  if (isExplained && unlisted === 0) return problems
+  const rest = unlisted > 0 ? ` Not listed: ${counted(unlisted, 'object')}.` : ''
+  return [
+    ...problems,
+    { status: exitCode === 1 ? 'fail' : 'error', message: summaryOf(report).sentence + rest },
+  ]
+}
+
+/** The notices that are not among the problems. */
+export function plainNotices(report: ScanReport): ScanNotice[] {
+  return report.notices.filter((notice) => !isFailing(notice, report))
+}
