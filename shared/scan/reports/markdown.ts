@@ -1,0 +1,155 @@
+import { counted, numberText } from '../../chain/display/numbers.ts'
+import type { InputFault } from '../../chain/source.ts'
+import {
+  MAX_FOLDED_ITEMS,
+  MAX_MARKDOWN_CHARS,
+  MAX_MARKDOWN_SPAN_CHARS,
+} from '../../limits/scan-reports.ts'
+import { objectText } from '../names.ts'
+import type { ScanReport } from '../report.ts'
+import { chunked } from './common/chunks.ts'
+import { printable, withoutCommands } from './common/escape.ts'
+import {
+  findingsOf,
+  firstFew,
+  groupsOf,
+  type NonEmpty,
+  type ObjectFinding,
+} from './common/groups.ts'
+import { plainNotices, problemsOf } from './common/problems.ts'
+import {
+  type FindingStatus,
+  figuresOf,
+  type ScanOutcome,
+  type ScanSummary,
+  statusOf,
+  summaryOf,
+} from './common/summary.ts'
+import { detailsOf, type PolicyTitles, placeText, policyTitles } from './common/words.ts'
+
+interface Section {
+  title: string
+  count: number
+  /** List items, each for `count` findings or faults. Only those that may fit are made. */
+  items: Iterable<{ text: string; count: number }>
+}
+
+const SIGNS: Readonly<Record<ScanOutcome, string>> = {
+  passed: '✅',
+  'nothing-judged': '⚠️',
+  failed: '❌',
+  incomplete: '❌',
+}
+/** Room for what a section has besides its items. */
+const FRAME_CHARS = 200
+
+/** GitHub's Markdown, short enough for a comment on a pull request. */
+export function markdownReport(report: ScanReport): Iterable<string> {
+  return chunked(blocksOf(report))
+}
+
+function* blocksOf(report: ScanReport): Generator<string> {
+  const summary = summaryOf(report)
+  const titleOf = policyTitles(report)
+  const head = [
+    `## ${SIGNS[summary.outcome]} countersign scan`,
+    `**${summary.sentence}**`,
+    figuresOf(report, summary).join(' '),
+    ...causesTable(summary, titleOf),
+  ].join('\n\n')
+  yield head
+  let room = MAX_MARKDOWN_CHARS - head.length
+  const sections = sectionsOf(report, titleOf).filter(({ count }) => count > 0)
+  for (const [index, section] of sections.entries()) {
+    // The gravest get the most room, but leave some for each that follows.
+    const reserved = ((sections.length - index - 1) * MAX_MARKDOWN_CHARS) / 10
+    const text = sectionText(section, room - reserved, index === 0)
+    room -= text.length + 1
+    yield text
+  }
+}
+
+function causesTable({ causes }: ScanSummary, titleOf: PolicyTitles): string[] {
+  if (!causes.some(({ findings }) => findings > 1)) return []
+  // A pipe ends a cell even within a code span.
+  const rows = firstFew(causes).map(
+    ({ policy, findings, fixable }) =>
+      `| ${code(titleOf(policy).replaceAll('|', '¦'))} | ${numberText(findings)} | ${numberText(fixable)} |`,
+  )
+  const rest = causes.length - rows.length
+  if (rest > 0) rows.push(`| and ${counted(rest, 'more policy', 'more policies')} | | |`)
+  return [
+    ['| Most common causes | Findings | Fixable |', '| --- | --: | --: |', ...rows].join('\n'),
+  ]
+}
+
+function sectionsOf(report: ScanReport, titleOf: PolicyTitles): Section[] {
+  const found = (status: FindingStatus) => findingsOf(report, (each) => statusOf(each) === status)
+  const findings = (title: string, list: ObjectFinding[]) => ({
+    title,
+    count: list.length,
+    items: findingItems(list, titleOf),
+  })
+  const remarks = (title: string, list: InputFault[]) => ({
+    title,
+    count: list.length,
+    items: remarkItems(list),
+  })
+  const undecided = found('unknown').map(({ finding: { policy, message, place } }) => ({
+    message: `${titleOf(policy)}: ${message}`,
+    place,
+  }))
+  return [
+    remarks('Errors', problemsOf(report)),
+    findings('Failures', found('fail')),
+    remarks('Undecided', undecided),
+    findings('Warnings', found('warn')),
+    findings('Waived', found('waived')),
+    remarks('Notices', plainNotices(report)),
+  ]
+}
+
+function sectionText({ title, count, items }: Section, room: number, isFirst: boolean): string {
+  let list = ''
+  let rest = count
+  for (const item of items) {
+    if (list.length + item.text.length > room - FRAME_CHARS) break
+    list += `${item.text}\n`
+    rest -= item.count
+  }
+  const cut =
+    rest > 0 ? `\n_${numberText(rest)} more did not fit. The other formats list them._\n` : ''
+  const isOpen = isFirst && count <= 4 * MAX_FOLDED_ITEMS
+  return `\n<details${isOpen ? ' open' : ''}><summary>${title} (${numberText(count)})</summary>\n\n${list}${cut}\n</details>`
+}
+
+function* findingItems(found: readonly ObjectFinding[], titleOf: PolicyTitles): Section['items'] {
+  for (const { object, finding } of found) {
+    const head = `- **${code(placeText(finding.place))}** · ${code(objectText(object))} · ${code(titleOf(finding.policy))}`
+    yield {
+      text: [head, ...[finding.message, ...detailsOf(finding)].map(code)].join('<br>'),
+      count: 1,
+    }
+  }
+}
+
+function* remarkItems(remarks: readonly InputFault[]): Section['items'] {
+  for (const same of groupsOf(remarks, ({ message }) => message)) {
+    yield { text: `- ${code(same[0].message)}${placesText(same)}`, count: same.length }
+  }
+}
+
+function placesText(same: NonEmpty<InputFault>): string {
+  const places = [...new Set(same.flatMap(({ place }) => (place ? placeText(place) : [])))]
+  if (places.length === 0) return ''
+  const shown = firstFew(places).map(code)
+  const rest = places.length - shown.length
+  return `<br>at ${shown.join(', ')}${rest > 0 ? ` and ${numberText(rest)} more` : ''}`
+}
+
+/** Only in a code span does text mention nobody, link nowhere and load no image. */
+function code(raw: string): string {
+  // Spelling out control characters makes the text longer again.
+  const text = printable(withoutCommands(printable(raw)), MAX_MARKDOWN_SPAN_CHARS)
+  return `\`${text.replaceAll('`', "'") || ' '}\``
+}
