@@ -3,7 +3,16 @@ import type { ReportSettings } from './common/settings.ts'
 
 export type { ReportSettings }
 
-export const REPORT_FORMATS = ['text', 'json'] as const
+export const REPORT_FORMATS = [
+  'text',
+  'json',
+  'sarif',
+  'junit',
+  'github',
+  'policyreport',
+  'markdown',
+  'html',
+] as const
 
 export type ReportFormat = (typeof REPORT_FORMATS)[number]
 
@@ -12,6 +21,12 @@ type Renderer = (report: ScanReport, settings: ReportSettings) => Iterable<strin
 const RENDERERS: Readonly<Record<ReportFormat, () => Promise<Renderer>>> = {
   text: async () => (await import('./text/report.ts')).textReport,
   json: async () => (await import('./json.ts')).jsonReport,
+  sarif: async () => (await import('./sarif.ts')).sarifReport,
+  junit: async () => (await import('./junit.ts')).junitReport,
+  github: async () => (await import('./github.ts')).githubReport,
+  policyreport: async () => (await import('./policy-report.ts')).policyReports,
+  markdown: async () => (await import('./markdown.ts')).markdownReport,
+  html: async () => (await import('./html/page.ts')).htmlReport,
 }
 
 /** The report in chunks of whole lines, which are made as they are read, and can be read once. */

@@ -1,0 +1,91 @@
+import { objectText } from '../../names.ts'
+import type { ScanReport } from '../../report.ts'
+import { printable } from '../common/escape.ts'
+import { Excerpts, type SourceExcerpt } from '../common/excerpt.ts'
+import { byPlace } from '../common/groups.ts'
+import type { ReportSettings } from '../common/settings.ts'
+import { statusOf } from '../common/summary.ts'
+import { checkText, detailsOf, policyTitles } from '../common/words.ts'
+
+/** The texts of a row. Those at its end may be missing. */
+export const COLUMNS = [
+  'status',
+  'policy',
+  'file',
+  'namespace',
+  'object',
+  'at',
+  'message',
+  'details',
+  'check',
+  'before',
+  'marked',
+  'after',
+] as const
+
+type Row = { [Column in (typeof COLUMNS)[number]]?: string }
+
+/**
+ * A row for each finding, pass and skip. Most texts repeat, so each is written where it first
+ * occurs, and from then on as its number.
+ */
+export function* packedRows(
+  report: ScanReport,
+  settings: ReportSettings,
+): Generator<(string | number)[]> {
+  const numbers = new Map<string, number>()
+  for (const row of rowsOf(report, settings)) {
+    const cells: (string | number)[] = []
+    for (const column of COLUMNS) {
+      const text = row[column]
+      if (text === undefined) break
+      const number = numbers.get(text)
+      if (number === undefined) numbers.set(text, numbers.size)
+      cells.push(number ?? text)
+    }
+    yield cells
+  }
+}
+
+function* rowsOf(report: ScanReport, { files }: ReportSettings): Generator<Row> {
+  const excerpts = new Excerpts(files)
+  const titleOf = policyTitles(report)
+  for (const scanned of report.objects) {
+    const file = printable(scanned.place.file)
+    const namespace = printable(scanned.namespace) || '(cluster-scoped)'
+    const object = printable(objectText(scanned))
+    const row = (status: string, policy: string, message: string, place = scanned.place): Row => ({
+      status,
+      policy: printable(titleOf(policy)),
+      file,
+      namespace,
+      object,
+      at: `:${place.line}:${place.column}`,
+      message: printable(message),
+    })
+    for (const findings of byPlace(scanned.findings)) {
+      const excerpt = excerptCells(excerpts.of(scanned, findings))
+      for (const finding of findings) {
+        const details = detailsOf(finding)
+          .map((line) => printable(line))
+          .join('\n')
+        const cells = row(statusOf(finding), finding.policy, finding.message, finding.place)
+        yield Object.assign(cells, { details, check: printable(checkText(finding)) }, excerpt)
+      }
+    }
+    for (const policy of scanned.passed) yield row('pass', policy, '')
+    for (const { policy, reason } of scanned.skipped) yield row('skip', policy, reason)
+  }
+}
+
+/** Without the indentation that all lines share, which would fill a phone's screen. */
+function excerptCells(excerpt: SourceExcerpt | undefined): Row {
+  if (excerpt === undefined) return {}
+  const { parents, line, before, marked, after } = excerpt
+  const lines = [...parents, { line, text: before }]
+  const indent = Math.min(...lines.map(({ text }) => text.length - text.trimStart().length))
+  const numbered = lines.map(
+    (each) => `${String(each.line).padStart(String(line).length)} │ ${each.text.slice(indent)}`,
+  )
+  return { before: numbered.join('\n'), marked, after }
+}

@@ -1,0 +1,108 @@
+import { numberText } from '../../../chain/display/numbers.ts'
+import { html, listOf, type Markup } from '../../../chain/display/page/html.ts'
+import type { InputFault } from '../../../chain/source.ts'
+import type { ScanReport, VerdictCounts } from '../../report.ts'
+import { printable } from '../common/escape.ts'
+import { findingsOf, groupsOf, type NonEmpty } from '../common/groups.ts'
+import { plainNotices, problemsOf } from '../common/problems.ts'
+import { countsText, figuresOf, type ScanOutcome, type ScanSummary } from '../common/summary.ts'
+import { webUrlOf } from '../common/urls.ts'
+import { findingLine, placeText, policyTitles } from '../common/words.ts'
+
+/** The theme's classes, with the gravest verdict first. */
+const TONES: Readonly<Record<keyof VerdictCounts, string>> = {
+  fail: 'failed',
+  unknown: 'unknown',
+  warn: 'warned',
+  waived: 'changed',
+  pass: 'passed',
+  skip: 'skipped',
+}
+
+const OUTCOME_TONES: Readonly<Record<ScanOutcome, string>> = {
+  passed: 'passed',
+  'nothing-judged': 'warned',
+  failed: 'failed',
+  incomplete: 'undecided',
+}
+
+/** What the script copies and fills in. */
+export const TEMPLATES = html`<template id="group"><details class="card"><summary><b></b></summary></details></template>
+  <template id="more"><button class="more" type="button"></button></template>
+  <template id="row"><article class="row" tabindex="-1">
+    <header>
+      <span class="badge" data-cell="status"></span> <b data-cell="object"></b>
+      <code class="muted"><span data-cell="file"></span><span data-cell="at"></span></code>
+    </header>
+    <p data-cell="message"></p>
+    <pre><span data-cell="before"></span><mark data-cell="marked"></mark><span data-cell="after"></span></pre>
+    <code data-cell="details"></code>
+    <p class="source muted"><span data-cell="policy"></span><i> · </i><span data-cell="check"></span></p>
+  </article></template>`
+
+/** The part of the page that needs no script, which some CI systems block. */
+export function mainView(report: ScanReport, summary: ScanSummary): Markup {
+  const titleOf = policyTitles(report)
+  const found = findingsOf(report)
+  const plain = listOf('lines', found, (each) => printable(findingLine(each, titleOf)))
+  return html`<main class="report">
+    <section class="verdict ${OUTCOME_TONES[summary.outcome]}">
+      <header><h2>${summary.title}</h2><p>${summary.reason} (exit code ${report.exitCode})</p></header>
+      <p class="muted">${figuresOf(report, summary).join(' ')}</p>
+    </section>
+    ${remarksView('Errors', 'failed', problemsOf(report))}
+    ${remarksView('Notices', 'skipped', plainNotices(report))}
+    ${card('Policies', 'skipped', report.policies.length, listOf('lines', report.policies, policyView))}
+    <div id="plain">${card('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain)}</div>
+    ${filtersView(found.length > 0 ? ['fail', 'unknown', 'warn'] : ['waived', 'pass'])}
+    <div id="groups"></div>
+  </main>`
+}
+
+function card(title: string, tone: string, count: number, list: Markup | undefined) {
+  return (
+    list &&
+    html`<details class="card" ${tone === 'failed' && 'open'}>
+    <summary><b>${title}</b><span class="badge ${tone}">${numberText(count)}</span></summary>${list}
+  </details>`
+  )
+}
+
+function remarksView(title: string, tone: string, remarks: readonly InputFault[]) {
+  const groups = groupsOf(remarks, ({ message }) => message)
+  return card(title, tone, remarks.length, listOf('lines', groups, remarkView))
+}
+
+function remarkView(same: NonEmpty<InputFault>): Markup {
+  const places = same.flatMap(({ place }) => (place ? printable(placeText(place)) : []))
+  return html`<p>${printable(same[0].message)}</p><code class="muted">${places.join(', ')}</code>`
+}
+
+function policyView(policy: ScanReport['policies'][number]): Markup {
+  const { name, control, severity, description, place, counts } = policy
+  const url = webUrlOf(policy)
+  const title = html`<b>${printable(name)}</b>`
+  const facts = [control, severity, place && placeText(place), `verdicts: ${countsText(counts)}`]
+  return html`<p>${url ? html`<a href="${url}" rel="noreferrer">${title}</a>` : title}</p>
+    ${description && html`<p>${printable(description)}</p>`}
+    <p class="muted">${printable(facts.filter(Boolean).join(' · '))}</p>`
+}
+
+function filtersView(checked: readonly string[]): Markup {
+  const radios = ['policy', 'file', 'namespace'].map(
+    (by, index) =>
+      html`<label><input type="radio" name="by" value="${by}" ${index === 0 && 'checked'}>By ${by}</label>`,
+  )
+  const boxes = Object.entries(TONES).map(
+    ([status, tone]) => html`<label class="${tone}">
+      <input type="checkbox" name="status" value="${status}" data-tone="${tone}" ${checked.includes(status) && 'checked'}>
+      ${status} <b></b>
+    </label>`,
+  )
+  return html`<form id="filters" role="search" autocomplete="off" hidden>
+    <input type="search" name="search" aria-label="Search" aria-keyshortcuts="/" placeholder="Search (press /)">
+    <fieldset aria-label="Grouping">${radios}</fieldset>
+    <fieldset aria-label="Verdicts">${boxes}</fieldset>
+    <p id="shown" class="muted" role="status"></p>
+  </form>`
+}
