@@ -13,6 +13,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<(cli: Cli) => Command>>> =
   webhooks: async () => (await import('./webhooks/command.ts')).webhooksCommand,
   lint: async () => (await import('./lint/command.ts')).lintCommand,
   test: async () => (await import('./test/command.ts')).testCommand,
+  scan: async () => (await import('./scan/command.ts')).scanCommand,
   simulate: async () => (await import('./simulate/command.ts')).simulateCommand,
   verify: async () => (await import('./verify/command.ts')).verifyCommand,
   cel: async () => (await import('./cel/command.ts')).celCommand,
@@ -87,6 +88,7 @@ function pathOf(command: Command): string {
 const HELP = `
 Examples:
   $ countersign demo
+  $ countersign scan deploy/ --policies policies/
   $ countersign verify registry.example.com/shop/api:1.4.2 --key cosign.pub
   $ countersign cel 'object.spec.replicas <= 5' --object deployment.yaml
   $ countersign tokens new --cluster prod-eu --config infra/countersign.yaml

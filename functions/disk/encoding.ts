@@ -1,5 +1,5 @@
 /** Windows PowerShell redirects to UTF-16. Without a byte order mark, a zero byte gives it away. */
-function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xfe || first === 0) return 'utf-16be'
   return first === 0xff || second === 0 ? 'utf-16le' : 'utf-8'
 }
@@ -7,4 +7,14 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
 /** The text of UTF-8 or UTF-16 bytes, without a byte order mark. Throws for anything else. */
 export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
+}
+
+/** The bytes of a text, with the encoding and the byte order mark of `original`. */
+export function encodeLike(original: Uint8Array, text: string): Buffer {
+  const encoding = encodingOf(original)
+  const start = new TextDecoder(encoding, { ignoreBOM: true }).decode(original.subarray(0, 4))
+  const marked = start.startsWith('\uFEFF') ? `\uFEFF${text}` : text
+  if (encoding === 'utf-8') return Buffer.from(marked)
+  const bytes = Buffer.from(marked, 'utf16le')
+  return encoding === 'utf-16be' ? bytes.swap16() : bytes
 }

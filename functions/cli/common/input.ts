@@ -9,6 +9,9 @@ import type { Io } from './io.ts'
 /** What messages call standard input, as kubectl's do. */
 export const STDIN = 'STDIN'
 
+/** The files that kubectl reads in a folder. */
+export const MANIFEST_NAME = /\.(ya?ml|json)$/i
+
 /** The text of a file, a pipe or, for `-`, standard input. Throws `CONFIG_INVALID`. */
 export async function readInput(io: Io, name: string): Promise<TextFile> {
   const file = name === '-' ? STDIN : name

@@ -6,13 +6,12 @@ import { fileReason } from '#functions/disk/file-reason.ts'
 import type { TextFile } from '#functions/disk/read.ts'
 import { KIB } from '#shared/limits/units.ts'
 import { badInput } from '../common/faults.ts'
-import { readInput, refuseStdinTwice } from '../common/input.ts'
+import { MANIFEST_NAME, readInput, refuseStdinTwice } from '../common/input.ts'
 import type { Io } from '../common/io.ts'
 
 /** The first line of what `--record` writes. */
 export const RECORDING_HEADER = '# Replay with: countersign simulate --answers\n'
 
-const MANIFEST_NAME = /\.(ya?ml|json)$/i
 /** Enough to get past a licence header. */
 const PEEKED_BYTES = 4 * KIB
 

@@ -13,6 +13,7 @@ const COMMANDS = [
   'webhooks',
   'lint',
   'test',
+  'scan',
   'simulate',
   'verify',
   'cel',

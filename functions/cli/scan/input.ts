@@ -1,0 +1,69 @@
+import { refuseOverwrite } from '#functions/disk/overwrite.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import { MANIFEST_NAME, readInput } from '../common/input.ts'
+import type { DiskWatch } from '../common/watch.ts'
+import { minorOf } from '../webhooks/version.ts'
+import type { OpenedImages } from './images/types.ts'
+import type { GatheredInput, ScanJob } from './job.ts'
+import { SourceGatherer } from './sources/gather.ts'
+import { diskPath, isStream, statIfThere } from './sources/paths.ts'
+
+/** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
+export async function readScanInput(
+  job: ScanJob,
+  project: OpenedImages,
+  watch: DiskWatch | undefined,
+): Promise<GatheredInput> {
+  const { io, paths, flags, settings } = job
+  const {
+    policies = [],
+    old = [],
+    library = [],
+    exclude = [],
+    baseline = [],
+    registry = [],
+  } = flags
+  const used = [project.paths, library, registry].flat()
+  const reserved = used.concat(baseline)
+  for (const each of reserved) watch?.tree(each, (name) => MANIFEST_NAME.test(name))
+  // The shell may have redirected the report into the folder that is scanned.
+  const outputs = [...writtenBy(job), '/dev/stdout', '/dev/stderr']
+  const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
+  const found = await gatherer.gather({ files: paths, policies, old })
+  const read = [...Object.values(found), project.policies].flat()
+  await refuseOverwrites(job, [...paths, ...used, ...read.map(({ name }) => name)])
+  const { omissions } = gatherer
+  return {
+    ...settings,
+    files: found.files,
+    policies: [...project.policies, ...found.policies],
+    old: flags.old && found.old,
+    baseline: await baselineOf(job),
+    minor: settings.minor ?? minorOf(project.kubernetes),
+    faults: omissions.faults(),
+    notices: [
+      ...project.notices,
+      ...omissions.notices(flags.verbose === true),
+    ],
+  }
+}
+
+function writtenBy({ targets, flags }: ScanJob): string[] {
+  const files = targets.filed.map(({ file }) => file).concat(flags.writeBaseline ?? [])
+  return files.filter((file) => !isStream(statIfThere(file)))
+}
+
+async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promise<void> {
+  const { baseline, writeBaseline } = job.flags
+  const written = writtenBy(job)
+  await refuseOverwrite(written, [...inputs, '/dev/stdin'])
+  // Only a new baseline may replace the old one.
+  const reports = written.filter((file) => file !== writeBaseline)
+  if (baseline !== undefined) await refuseOverwrite(reports, [baseline])
+}
+
+async function baselineOf({ io, flags }: ScanJob): Promise<ScanFile | undefined> {
+  if (flags.baseline === undefined) return undefined
+  const { file, text } = await readInput(io, flags.baseline)
+  return { name: diskPath(file).name, text }
+}

@@ -1,0 +1,77 @@
+import type { ScanInput } from '#shared/scan/input.ts'
+import { scanFiles } from '#shared/scan/judge/scan.ts'
+import type { ScanPorts } from '#shared/scan/ports.ts'
+import type { ScanReport } from '#shared/scan/report.ts'
+import { refuseInterrupted } from '../common/faults.ts'
+import type { ExitCode, Io } from '../common/io.ts'
+import type { DiskWatch } from '../common/watch.ts'
+import { openImages } from './images/project.ts'
+import { readScanInput } from './input.ts'
+import { type GatheredInput, jobOf, type ScanJob, type ScanOutcome } from './job.ts'
+import type { ScanFlags } from './options.ts'
+import { deliver } from './output/deliver.ts'
+import { progressOn } from './output/progress.ts'
+import { statIfThere } from './sources/paths.ts'
+
+export async function runScan(
+  io: Io,
+  paths: readonly string[],
+  flags: ScanFlags,
+): Promise<ExitCode> {
+  const job = await jobOf(io, paths, flags)
+  if (!flags.watch) return scanOnce(job)
+  const { keepScanning } = await import('./watch.ts')
+  return keepScanning(job, (watch) => scanOnce(job, watch))
+}
+
+async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
+  const { io, flags } = job
+  const project = await openImages(io, flags)
+  try {
+    const input = await io.killable(() => readScanInput(job, project, watch))
+    if (isCommitWithoutManifests(job, input)) {
+      io.err('countersign scan: none of these files is a manifest to scan\n')
+      return 0
+    }
+    const outcome = await outcomeOf(job, input, (each) => judge(job, each, project.images))
+    refuseInterrupted(io.signal)
+    const exitCode = await deliver(job, outcome)
+    refuseInterrupted(io.signal)
+    return exitCode
+  } finally {
+    project.close()
+  }
+}
+
+/** pre-commit names whichever files have changed. If that is only package.json, nobody erred. */
+function isCommitWithoutManifests({ io, paths }: ScanJob, { files, faults }: ScanInput): boolean {
+  const isEmpty = files.length === 0 && !faults?.length
+  return isEmpty && io.env.PRE_COMMIT === '1' && paths.every((each) => statIfThere(each)?.isFile())
+}
+
+async function outcomeOf(
+  job: ScanJob,
+  input: GatheredInput,
+  scan: (input: ScanInput) => Promise<ScanReport>,
+): Promise<ScanOutcome> {
+  const { fix, writeBaseline } = job.flags
+  const outcome = fix
+    ? await (await import('./fix.ts')).fixOnDisk(job, input, scan)
+    : { input, report: await scan(input) }
+  if (writeBaseline === undefined) return outcome
+  const { withNewBaseline } = await import('./baseline.ts')
+  return withNewBaseline(job.io, writeBaseline, outcome, scan)
+}
+
+async function judge(
+  { io, flags }: ScanJob,
+  input: ScanInput,
+  images: ScanPorts['images'],
+): Promise<ScanReport> {
+  const progress = progressOn(io, input.files.length, flags.quiet === true)
+  try {
+    return await io.killable(() => scanFiles(input, { now: Date.now(), images, progress }))
+  } finally {
+    io.status?.('')
+  }
+}

@@ -1,0 +1,67 @@
+import { realpathSync, type Stats, statSync } from 'node:fs'
+import path from 'node:path'
+
+/** A file or a folder. */
+export interface DiskPath {
+  /** As reports show it. */
+  name: string
+  absolute: string
+  /** With links resolved, so it tells one file from all others. */
+  real: string
+}
+
+/** Names are relative to the working folder. Only an absolute path outside of it stays absolute. */
+export function diskPath(typed: string): DiskPath {
+  const [absolute, real] = [path.resolve(typed), realPath(typed)]
+  const here = path.resolve()
+  const near = path.isAbsolute(typed)
+    ? [absolute, real].find((each) => isWithin(each, here))
+    : absolute
+  return { name: withSlashes(near ? path.relative(here, near) || '.' : absolute), absolute, real }
+}
+
+/** Asks nothing of the file system, so `real` is right only if the child is no link. */
+export function childOf(folder: DiskPath, child: string): DiskPath {
+  return {
+    name: folder.name === '.' ? child : ended(folder.name, '/') + child,
+    absolute: ended(folder.absolute) + child,
+    real: ended(folder.real) + child,
+  }
+}
+
+/** Resolves links as far as the path exists. */
+export function realPath(file: string): string {
+  try {
+    return realpathSync.native(file)
+  } catch {
+    const folder = path.dirname(file)
+    return folder === file ? file : path.join(realPath(folder), path.basename(file))
+  }
+}
+
+/** Undefined for a path that cannot be reached. Reading it will tell why. */
+export function statIfThere(file: string): Stats | undefined {
+  try {
+    return statSync(file, { throwIfNoEntry: false })
+  } catch {
+    return undefined
+  }
+}
+
+/** True for a pipe or a device, which can be neither read twice nor replaced. */
+export function isStream(stats: Stats | undefined): boolean {
+  return stats !== undefined && !stats.isFile() && !stats.isDirectory()
+}
+
+/** True for the folder itself too. Both paths are absolute. */
+export function isWithin(file: string, folder: string): boolean {
+  return file === folder || file.startsWith(ended(folder))
+}
+
+export function withSlashes(file: string): string {
+  return file.replaceAll(path.sep, '/')
+}
+
+function ended(folder: string, separator: string = path.sep): string {
+  return folder.endsWith(separator) ? folder : folder + separator
+}

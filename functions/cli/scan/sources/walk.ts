@@ -1,0 +1,76 @@
+import { type Dirent, readdirSync, type Stats } from 'node:fs'
+import type { Omissions } from './omissions.ts'
+import { childOf, type DiskPath, isWithin, realPath, statIfThere } from './paths.ts'
+import type { SourceRoot } from './roots.ts'
+
+interface Guide {
+  omissions: Omissions
+  isExcluded(entry: DiskPath, isFolder: boolean): boolean
+  /** Called before a folder is listed, with a test for the names of the files that count. */
+  onFolder(folder: DiskPath, wants: (name: string) => boolean): void
+}
+
+/**
+ * The files of a folder or a glob in the order of their names, then those behind links, so that a
+ * file is met under its own name first. Synchronous, which costs a fraction of a promise per call.
+ */
+export function filesBelow(root: SourceRoot, guide: Guide): DiskPath[] {
+  const { omissions } = guide
+  const files: DiskPath[] = []
+  const entered = new Set<string>()
+  const links: { link: DiskPath; steps: string[] }[] = []
+
+  function enter(folder: DiskPath, steps: string[]): void {
+    // Whether a glob matches depends on the way to a folder, so each link to it counts.
+    const key = root.type === 'glob' ? `${folder.real}\0${steps.at(-1)}` : folder.real
+    if (entered.has(key)) return
+    entered.add(key)
+    guide.onFolder(folder, (name) => root.wants([...steps, name], false))
+    for (const entry of entriesOf(folder, omissions)) {
+      const child = childOf(folder, entry.name)
+      if (entry.isSymbolicLink()) links.push({ link: child, steps: [...steps, entry.name] })
+      else visit(child, [...steps, entry.name], entry)
+    }
+  }
+
+  function visit(entry: DiskPath, steps: string[], type: Dirent | Stats | undefined): void {
+    const isFolder = type?.isDirectory() ?? false
+    const name = steps.at(-1) ?? ''
+    // Emacs locks a file with a link to nowhere.
+    if (name === '.git' || name.startsWith('.#')) return
+    const isWanted = root.wants(steps, isFolder)
+    const isMisnamed = root.type === 'folder' && /\.ya?ml\./i.test(name)
+    if (!(isWanted || isMisnamed) || guide.isExcluded(entry, isFolder)) return
+    if (!isWanted) omissions.pass('not .yaml, .yml or .json', entry.name)
+    else if (isFolder && isAside(name, root)) omissions.pass('hidden or installed', entry.name)
+    else if (isFolder) enter(entry, steps)
+    else if (type === undefined || type.isFile()) files.push(entry)
+    else omissions.pass('not manifests', entry.name)
+  }
+
+  if (statIfThere(root.real)) enter(root, [])
+  for (const { link, steps } of links) {
+    const real = realPath(link.absolute)
+    const type = statIfThere(real)
+    const isLoop = type?.isDirectory() && (isWithin(link.real, real) || isWithin(root.real, real))
+    if (!isLoop) visit({ ...link, real }, steps, type)
+  }
+  return files
+}
+
+/** True for a folder that is entered only if the command line spells its name. */
+function isAside(name: string, { type, typed }: SourceRoot): boolean {
+  const isSpelled = type === 'glob' && typed.split(/[/{},]/).includes(name)
+  return (name.startsWith('.') || name === 'node_modules') && !isSpelled
+}
+
+function entriesOf(folder: DiskPath, omissions: Omissions): Dirent[] {
+  try {
+    return readdirSync(folder.real, { withFileTypes: true }).sort((a, b) =>
+      a.name < b.name ? -1 : 1,
+    )
+  } catch (thrown) {
+    omissions.unreadable(folder.name, thrown)
+    return []
+  }
+}

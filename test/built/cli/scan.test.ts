@@ -1,0 +1,40 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { ROOT } from '#test/docs/pages.ts'
+import { bad, good, POLICY } from '#test/functions/cli/scan/samples.ts'
+
+/** Runs a script in which `scan` is the built command, in a folder that passes. */
+function bash(script: string) {
+  const workspace = new Workspace()
+  onTestFinished(() => workspace.close())
+  workspace.write('policy.yaml', POLICY)
+  workspace.write('good.yaml', good())
+  workspace.write('bad', bad('piped'))
+  workspace.write('many', Array.from({ length: 2000 }, (_, at) => bad(`a${at}`)).join('---\n'))
+  const scan = 'scan() { exec "$NODE" "$ROOT/dist/cli/countersign.mjs" scan -p policy.yaml "$@"; }'
+  const env = { NODE: process.execPath, ROOT }
+  return workspace.run('bash', ['-o', 'pipefail', '-c', `exec 2>&1\n${scan}\n${script}`], { env })
+}
+
+test.each([
+  ['a pipe is scanned without -', 'cat bad | scan', 1, 'STDIN'],
+  ['a redirected file is scanned without -', 'scan < bad', 1, 'STDIN'],
+  ['/dev/null is no input', 'scan -o json < /dev/null', 0, 'good.yaml'],
+  ['an idle pipe does not hang', 'mkfifo idle; scan <> idle', 2, '"scan ." for this folder'],
+  ['with a path, an idle pipe is not read', 'mkfifo idle; scan . <> idle', 0, ''],
+  ['process substitution is read', 'scan <(cat bad)', 1, 'piped'],
+  ['a named FIFO is read, and not fixed', 'mkfifo in; cat bad > in & scan in --fix', 1, 'piped'],
+  ['a FIFO in a folder is not opened', 'mkfifo in.yaml; scan .', 0, 'in.yaml'],
+  ['a report goes into a FIFO', 'mkfifo out; cat out & scan . -o json=out', 0, '"good.yaml"'],
+  ['a report does not replace standard input', 'scan - -o json=bad < bad', 2, 'will not write'],
+  ['a reader that leaves does not change the code', 'scan many -o json | head -c 1', 1, '{'],
+  ['nor does one of standard error', 'scan many gone --fix --dry-run 2>&1 | head -c 1', 2, ''],
+  // Opening a FIFO returns once the scan has opened its other end.
+  ['SIGINT ends a blocked scan', 'mkfifo in; scan in & exec 3> in; kill -INT $!; wait $!', 130, ''],
+])('%s', async (_, script, code, says) => {
+  expect(await bash(script)).toMatchObject({ code, stdout: expect.stringContaining(says) })
+})
+
+test('NO_COLOR wins over CI', async () => {
+  expect((await bash('CI=1 scan bad')).stdout).not.toContain('\u001b[')
+})
