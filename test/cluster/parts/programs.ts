@@ -17,7 +17,8 @@ export const SEARCH_PATH = [process.env.KUBEBUILDER_ASSETS, process.env.PATH]
   .join(path.delimiter)
 
 /** The programs that the suite needs and this machine has not. */
-export const MISSING = PROGRAMS.filter(
-  (name) =>
-    !SEARCH_PATH.split(path.delimiter).some((folder) => existsSync(path.join(folder, name))),
-)
+export const MISSING = PROGRAMS.filter(isMissing)
+
+export function isMissing(name: string): boolean {
+  return !SEARCH_PATH.split(path.delimiter).some((folder) => existsSync(path.join(folder, name)))
+}

@@ -1,0 +1,61 @@
+import { describe, expect, onTestFinished, test } from 'vitest'
+import type { ScanReport } from '#shared/scan/report.ts'
+import { ROOT } from '#test/docs/pages.ts'
+import { good, POLICY, policyOf } from '#test/functions/cli/scan/samples.ts'
+import { isMissing } from './parts/programs.ts'
+import { Workspace } from './parts/workspace.ts'
+
+const FILES = {
+  'immutable.yaml': POLICY,
+  'replicas.yaml': policyOf('object.spec.replicas >= 2')
+    .replace("['']", '[apps]')
+    .replace('configmaps', 'deployments'),
+  'base/map.yaml': good(),
+  'base/kustomization.yaml': { resources: ['map.yaml'] },
+  'prod/kustomization.yaml': {
+    resources: ['../base'],
+    namePrefix: 'prod-',
+    patches: [{ patch: good().replace('true', 'false') }],
+  },
+}
+
+/** Pipes a real program into the built command. */
+async function scanAfter(producer: string, args: string) {
+  const workspace = new Workspace()
+  onTestFinished(() => workspace.close())
+  for (const [name, content] of Object.entries(FILES)) workspace.write(name, content)
+  const script = `${producer} | "$NODE" "$ROOT/dist/cli/countersign.mjs" scan -o json ${args}`
+  const env = { NODE: process.execPath, ROOT }
+  const { code, stdout } = await workspace.run('bash', ['-c', script], { env })
+  const { objects, faults }: ScanReport = JSON.parse(stdout)
+  const failed = objects.filter(({ verdict }) => verdict === 'fail').map(({ name }) => name)
+  return { code, failed, faults: faults.map(({ message }) => message) }
+}
+
+describe.skipIf(['helm', 'kustomize', 'kubectl'].some(isMissing))('scan after a renderer', () => {
+  const CHART = 'helm create web >&2'
+
+  test.each([
+    [`${CHART}; helm template shop web`, 'replicas', ['shop-web']],
+    [`${CHART}; helm template shop web --set replicaCount=2,ingress.enabled=true`, 'replicas', []],
+    ['kustomize build base', 'immutable', []],
+    ['kustomize build prod', 'immutable', ['prod-app']],
+    ['kubectl kustomize prod', 'immutable', ['prod-app']],
+  ])('"%s" against %s fails %j', async (producer, policy, failed) => {
+    const code = failed.length > 0 ? 1 : 0
+    expect(await scanAfter(producer, `- -p ${policy}.yaml`)).toEqual({ code, failed, faults: [] })
+  })
+
+  test.each(['helm template shop ./gone', 'kustomize build ./gone'])(
+    'a failed "%s" is no pass',
+    async (producer) => {
+      const expected = { code: 2, faults: ['STDIN is empty'] }
+      expect(await scanAfter(producer, '- base -p immutable.yaml')).toMatchObject(expected)
+    },
+  )
+
+  test('a chart that is not rendered is one fault', async () => {
+    const { faults } = await scanAfter(`${CHART}; true`, 'web base -p immutable.yaml')
+    expect(faults).toEqual([expect.stringContaining('helm template web |')])
+  })
+})
