@@ -39,6 +39,7 @@ function addPolicyOptions(command: Command): void {
     .addOption(
       repeatable('-p, --policies <path>', 'policies, bindings, params, Namespaces and CRDs'),
     )
+    .addOption(repeatable('--library <reference>', 'a policy library: a file or an OCI reference'))
     .addOption(repeatable('--only <policy>', 'apply only this policy, by name or control id'))
     .addOption(repeatable('--skip <policy>', 'do not apply this policy, by name or control id'))
     .addOption(flags.complete)

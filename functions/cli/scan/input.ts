@@ -30,7 +30,8 @@ export async function readScanInput(
   const outputs = [...writtenBy(job), '/dev/stdout', '/dev/stderr']
   const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
   const found = await gatherer.gather({ files: paths, policies, old })
-  const read = [...Object.values(found), project.policies].flat()
+  const libraries = await librariesOf(job)
+  const read = [...Object.values(found), project.policies, libraries.files].flat()
   await refuseOverwrites(job, [...paths, ...used, ...read.map(({ name }) => name)])
   const { omissions } = gatherer
   return {
@@ -38,11 +39,13 @@ export async function readScanInput(
     files: found.files,
     policies: [...project.policies, ...found.policies],
     old: flags.old && found.old,
+    libraries: libraries.files,
     baseline: await baselineOf(job),
     minor: settings.minor ?? minorOf(project.kubernetes),
     faults: omissions.faults(),
     notices: [
       ...project.notices,
+      ...libraries.notices,
       ...omissions.notices(flags.verbose === true),
     ],
   }
@@ -60,6 +63,12 @@ async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promis
   // Only a new baseline may replace the old one.
   const reports = written.filter((file) => file !== writeBaseline)
   if (baseline !== undefined) await refuseOverwrite(reports, [baseline])
+}
+
+async function librariesOf({ io, flags }: ScanJob) {
+  if (flags.library === undefined) return { files: [], notices: [] }
+  const { loadLibraries } = await import('./library/load.ts')
+  return loadLibraries(io, flags.library, flags)
 }
 
 async function baselineOf({ io, flags }: ScanJob): Promise<ScanFile | undefined> {

@@ -166,7 +166,7 @@ describe('files that are no manifests', () => {
   test('a library and old versions are not judged', async () => {
     const library = POLICY.replace('name: immutable', 'name: other')
     const { report } = folderWith({ [A]: good(), 'old/a.yaml': bad(), 'lib.yaml': library })
-    expect(await report('--old old -p lib.yaml')).toMatchObject({ code: 0, files: [A] })
+    expect(await report('--old old --library lib.yaml')).toMatchObject({ code: 0, files: [A] })
   })
 
   test("a project's own files are not judged", async () => {
