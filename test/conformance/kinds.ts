@@ -138,7 +138,7 @@ function manifestIn(text: string): JsonObject {
 }
 
 /** The object's namespace and its default service account, unless that is given. */
-function namespaceOf(object: JsonObject, given: JsonObject[]): JsonObject[] {
+export function namespaceOf(object: JsonObject, given: JsonObject[]): JsonObject[] {
   const namespace = stringAt(object, 'metadata', 'namespace') || 'default'
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
@@ -186,7 +186,7 @@ const MASKS: readonly [RegExp, string][] = [
 ]
 
 /** Puts the recording's placeholders where the server made a value up. */
-function masked(value: JsonValue, manifest: JsonObject): JsonValue {
+export function masked(value: JsonValue, manifest: JsonObject): JsonValue {
   const written = stringifyJson(manifest)
   let text = stringifyJson(value)
   for (const [pattern, mask] of MASKS) {

@@ -5,10 +5,10 @@ import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
 import { answerOf, answerText, chainOf, recordsOf, send } from './vap-play.ts'
 
-const DEFAULT_PARAMS = 'default-control-configuration'
+export const DEFAULT_PARAMS = 'default-control-configuration'
 
 /** What the recording cluster held besides policies, bindings and params. */
-const CLUSTER = [
+export const CLUSTER = [
   {
     apiVersion: 'v1',
     kind: 'ServiceAccount',
@@ -83,11 +83,11 @@ export async function runWholePolicyLibrary(casesDir: string): Promise<SuiteResu
   return tally.result()
 }
 
-function libraryOf(casesDir: string): Recorded {
+export function libraryOf(casesDir: string): Recorded {
   const library: Recorded = parseJson(readFileSync(join(casesDir, 'vap/library.json'), 'utf8'))
   return { ...library, cases: new Map(library.cases.map((each: Recorded) => [each.id, each])) }
 }
 
-function bound(template: Recorded, name: string, spec: object): Recorded {
+export function bound(template: Recorded, name: string, spec: object): Recorded {
   return { ...template, metadata: { name }, spec: { ...template.spec, ...spec } }
 }

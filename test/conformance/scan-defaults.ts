@@ -1,0 +1,45 @@
+import { canonicalJson, type JsonValue, stringifyJson } from '#shared/json.ts'
+import { isRule } from '#shared/scan/cluster/kinds.ts'
+import type { ImageJudge } from '#shared/scan/ports.ts'
+import { policy, scanned } from '#test/shared/scan/scanned.ts'
+import { type SuiteResult, Tally } from './cel.ts'
+import { masked, namespaceOf } from './kinds.ts'
+import { agreement, comparedWith, jsonList, listOf } from './scan-play.ts'
+
+const user = { username: 'recorder', groups: ['system:masters', 'system:authenticated'] }
+const BYSTANDER = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'bystander' } }
+
+/** The object that a scan shows its policies is the one that the API server shows them. */
+export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
+  const tally = new Tally(new Map())
+  for (const { kind, name, given = [], manifest, seen = null, warnings, refused } of listOf(
+    casesDir,
+    'defaults.json',
+  )) {
+    let shown: JsonValue = null
+    const witness: ImageJudge = {
+      policies: [],
+      faults: [],
+      async judge({ request }) {
+        shown = request.object
+        return { judgements: [] }
+      },
+    }
+    // No policy is ever shown a policy or a binding. Those only have to load.
+    const isApplied = isRule({ object: manifest })
+    const report = await scanned(
+      isApplied ? jsonList([manifest, BYSTANDER]) : stringifyJson(manifest),
+      jsonList([policy('anything', 'true'), ...namespaceOf(manifest, given), ...given]),
+      { user, isComplete: true, hasControllers: false },
+      { images: async () => witness },
+    )
+    const answer = { allowed: refused === undefined, warnings, ...refused }
+    const object = (value: JsonValue) => (refused || isApplied ? '' : canonicalJson(value))
+    tally.record(
+      `${kind}: ${name}`,
+      agreement(answer) + object(seen),
+      comparedWith(answer, report) + object(masked(shown, manifest)),
+    )
+  }
+  return tally.result()
+}

@@ -1,0 +1,2 @@
+export const RULE_DEVIATIONS: ReadonlyMap<string, string> = new Map([])
+export const WITHHELD_DEVIATIONS: ReadonlyMap<string, string> = new Map([])
