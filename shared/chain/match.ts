@@ -130,9 +130,14 @@ function whyNoRule(
 function objectMismatch(selector: LabelSelector, request: RequestAttributes): string | undefined {
   if (selectsAll(selector)) return undefined
   if (request.operation === 'CONNECT') return 'an objectSelector never matches a CONNECT'
-  const objects = [request.object, request.oldObject].filter((object) => object !== null)
-  const unmet = objects.map((object) => unmetTerm(selector, labelsIn(object), 'the object'))
-  return unmet.includes(undefined) ? undefined : `objectSelector needs ${unmet[0]}`
+  let first: string | undefined
+  for (const object of [request.object, request.oldObject]) {
+    if (object === null) continue
+    const unmet = unmetTerm(selector, labelsIn(object), 'the object')
+    if (unmet === undefined) return undefined
+    first ??= unmet
+  }
+  return `objectSelector needs ${first}`
 }
 
 function namespaceMismatch(

@@ -5,6 +5,9 @@ import { runDefaults, runFields } from './kinds.ts'
 import { runKyvernoChainsaw } from './kyverno.ts'
 import { runKyvernoCli } from './kyverno-cli.ts'
 import { runNotation } from './notation.ts'
+import { runScanDefaults } from './scan-defaults.ts'
+import { runScanLeaks, runScanLibrary, runScanWholeLibrary } from './scan-library.ts'
+import { runScanRules, runScanWithheld } from './scan-rules.ts'
 import { runSigstoreBundles } from './signatures.ts'
 import { runPolicyRules } from './vap.ts'
 import { runPolicyLibrary, runWholePolicyLibrary } from './vap-library.ts'
@@ -28,6 +31,12 @@ const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>
   'vap/live/library.jsonl': runPolicyLibrary,
   'vap/live/library-all.jsonl': runWholePolicyLibrary,
   chain: runChain,
+  'scan: library.jsonl': runScanLibrary,
+  'scan: library-all.jsonl': runScanWholeLibrary,
+  'scan: leaks.json': runScanLeaks,
+  'scan: defaults.json': runScanDefaults,
+  'scan: cases.jsonl': runScanRules,
+  'scan: cluster withheld': runScanWithheld,
 }
 /** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20

@@ -30,7 +30,10 @@ export async function runScanRules(casesDir: string): Promise<SuiteResult> {
         'exit 2, told',
         `exit ${report.exitCode}, ${told.length > 0 ? 'told' : report.faults[0]?.message}`,
       )
-    } else tally.record(id, agreement(expect), comparedWith(expect, report))
+    } else {
+      const isLeak = !expect.allowed && report.exitCode === 0
+      tally.record(isLeak ? `leak in ${id}` : id, agreement(expect), comparedWith(expect, report))
+    }
   }
   return tally.result()
 }

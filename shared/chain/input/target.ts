@@ -81,7 +81,8 @@ export function servedAs(object: JsonObject, catalog: Catalog): ServedResource {
   )
 }
 
-function namespaceOf(object: JsonObject, given: string | undefined): string {
+/** Throws `Unsendable`, as kubectl refuses, if the object names another than the given one. */
+export function namespaceOf(object: JsonObject, given: string | undefined): string {
   const own = stringAt(object, 'metadata', 'namespace')
   if (!own || !given || own === given) return own || given || 'default'
   throw new Unsendable(

@@ -32,6 +32,10 @@ export function bareNamespace(name: string): JsonObject {
   }
 }
 
+export function namespaceAssumption(name: string): string {
+  return `namespace ${name} exists and has no labels; give its Namespace to be sure`
+}
+
 /** `namespace/name`, which sorts as storage lists objects. */
 export function storageKeyOf(object: JsonObject): string {
   return `${stringAt(object, 'metadata', 'namespace')}/${nameOf(object)}`

@@ -11,7 +11,7 @@ import type { StepReport, TraceStage, TraceStep } from '../trace.ts'
 import type { ChainObserver, ChainPorts, ChainResult } from '../types.ts'
 import { HookAllowance } from '../webhooks/allowance.ts'
 import type { HookContext } from '../webhooks/hook.ts'
-import { bareNamespace, SYSTEM_NAMESPACES } from './cluster.ts'
+import { bareNamespace, namespaceAssumption, SYSTEM_NAMESPACES } from './cluster.ts'
 import { warningHeaders } from './warnings.ts'
 
 /** The state of one request: its simulated clock, and everything that the stages report. */
@@ -91,7 +91,7 @@ export class RequestRun implements HookContext {
     if (given !== undefined) return given
     if (this.cluster.isComplete)
       return SYSTEM_NAMESPACES.has(name) ? bareNamespace(name) : undefined
-    this.assume(`namespace ${name} exists and has no labels; give its Namespace to be sure`)
+    this.assume(namespaceAssumption(name))
     return bareNamespace(name)
   }
 

@@ -7,6 +7,8 @@ import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import { type GuessedFields, watched } from './watch.ts'
 
 export const USER_DOUBT = 'it depends on who sends the request; give --user and --group'
+export const CLIENT_DOUBT =
+  'it depends on the options that the client sends; countersign simulate sends those of kubectl'
 export const OLD_DOUBT = 'it depends on the stored object; give that with --old'
 
 export function namespaceDoubt(name: string): string {

@@ -11,7 +11,7 @@ import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FaultyField } from '../report.ts'
 import { type DoubtingContext, doubtingContext } from './context.ts'
 import { findingOf, SERVER_LABEL } from './finding.ts'
-import { guessedFields, OLD_DOUBT, USER_DOUBT } from './guesses.ts'
+import { CLIENT_DOUBT, guessedFields, OLD_DOUBT, USER_DOUBT } from './guesses.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
 import type { ScanServer, ServedRequest } from './server.ts'
@@ -72,11 +72,11 @@ export class ManifestJudge {
     const { judgements = [], pinned } =
       (images && (await images.judge({ request: seen, context, isUserKnown, asks }))) ?? {}
     const request = pinned ? { ...seen, object: pinned } : seen
-    context.takeDoubt()
-    const { invocations, settled } = this.#selector.select(request, context)
+    const guarded = withWatches(request, served, context)
+    const { invocations, settled } = this.#selector.select(guarded, served.isOldKnown, context)
     const due = invocations.filter(({ policy }) => asks(policy.name))
     const matched = settled.filter(({ policy }) => asks(policy))
-    const judge = new PolicyJudge(withWatches(request, served, context), written, context)
+    const judge = new PolicyJudge(guarded, written, context)
     try {
       for (const invocation of due) for (const each of judge.judge(invocation)) hear(each)
     } catch (thrown) {
@@ -127,7 +127,7 @@ function withWatches(
   { written, isUserKnown, isOldKnown }: ServedRequest,
   { cluster, doubt }: DoubtingContext,
 ): RequestAttributes {
-  const { user, object, oldObject } = request
+  const { user, object, oldObject, options } = request
   const whole = <Value extends object>(value: Value, text: string) =>
     watched(
       value,
@@ -138,6 +138,13 @@ function withWatches(
     ...request,
     user: isUserKnown ? user : whole(user, USER_DOUBT),
     object: object && withWatchedFields(object, guessedFields(request, written, cluster), doubt),
+    options:
+      options &&
+      watched(
+        options,
+        (key) => key.startsWith('field'),
+        () => doubt(CLIENT_DOUBT),
+      ),
     oldObject: isOldKnown ? oldObject : oldObject && whole(oldObject, OLD_DOUBT),
   }
 }

@@ -1,6 +1,8 @@
 import { nameOf, stringAt } from '../../chain/fields.ts'
+import type { JsonObject } from '../../json.ts'
 import type { ScanManifest } from '../input.ts'
-import type { ScanFinding, ScannedObject, ScanRegion } from '../report.ts'
+import type { ScanFinding, ScannedObject } from '../report.ts'
+import { secretMask } from './secret.ts'
 import type { FollowedFinding } from './verdicts.ts'
 
 /** What a report calls a manifest, and where it stands. */
@@ -21,16 +23,19 @@ export function identify(
 export function placeFindings(
   all: readonly FollowedFinding[],
   manifest: ScanManifest,
-  whole: ScanRegion,
+  stored: JsonObject | undefined,
 ): ScanFinding[] {
+  const { object } = manifest
+  const mask = object.kind === 'Secret' && all.length > 0 ? secretMask(object, stored) : undefined
   return all.map(({ finding, via }) => {
-    const { verdict, policy, binding, param, check, checkPlace, message } = finding
+    const { verdict, policy, binding, param, check, checkPlace } = finding
+    const message = mask ? mask(finding.message) : finding.message
     const fields = finding.fields.map(({ path, fix }) => ({
       path,
       fix,
       place: manifest.locate(path),
     }))
-    const place = fields[0]?.place ?? whole
+    const place = fields[0]?.place ?? manifest.locate([])
     return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }
   })
 }

@@ -2,7 +2,7 @@ import { type Catalog, DecodeError, type ServedResource } from '../../chain/cata
 import { nameOf, stringAt, withMetadata } from '../../chain/fields.ts'
 import { identityOf, placed } from '../../chain/input/cluster.ts'
 import { requestFor } from '../../chain/input/request.ts'
-import { servedAs, Unsendable } from '../../chain/input/target.ts'
+import { namespaceOf, servedAs, Unsendable } from '../../chain/input/target.ts'
 import { userNamed } from '../../chain/input/user.ts'
 import type { InputObject } from '../../chain/source.ts'
 import { StatusError } from '../../chain/status.ts'
@@ -53,8 +53,7 @@ export class ScanClient {
   #request(written: JsonObject): ScanRequest {
     const { operation, user } = this.#input
     const resource = servedAs(written, this.#catalog)
-    const own = stringAt(written, 'metadata', 'namespace')
-    const namespace = resource.isNamespaced ? own || this.#input.namespace || 'default' : ''
+    const namespace = resource.isNamespaced ? namespaceOf(written, this.#input.namespace) : ''
     const old = this.#oldOf(written, resource)
     const isOldKnown = old !== undefined || operation !== 'UPDATE'
     const stored = isOldKnown ? old : this.#inScope(written)

@@ -62,7 +62,7 @@ async function judgeAll(
   )
   for (const [{ manifest, served }, { verdicts, asked }] of judged) {
     const object = identify(manifest, served.sent.namespace ?? '')
-    const placed = placeFindings(verdicts.findings, manifest, object.place)
+    const placed = placeFindings(verdicts.findings, manifest, served.sent.stored)
     tally.add({
       findings: waivers.apply(manifest, object, placed, asked),
       ...object,

@@ -41,8 +41,12 @@ export class PolicySelector {
     this.#names = new Set(rules.flatMap(({ resourceNames }) => resourceNames))
   }
 
-  select(request: RequestAttributes, context: DoubtingContext): SelectedPolicies {
-    const key = this.#keyOf(request)
+  select(
+    request: RequestAttributes,
+    isOldKnown: boolean,
+    context: DoubtingContext,
+  ): SelectedPolicies {
+    const key = `${isOldKnown} ${this.#keyOf(request)}`
     const known = this.#known.get(key)
     if (known !== undefined) return known
     const all = this.#applied.flatMap((each) => selectOne(each, request, context))
@@ -76,6 +80,7 @@ function selectOne(
   context: DoubtingContext,
 ): (PolicyInvocation | PolicyJudgement)[] {
   const { policy } = applied
+  context.takeDoubt()
   const selections = selectPolicies({ policies: [policy], orphans: [] }, request, context)
   const isMatched = selections.some(({ status }) => status !== 'skipped')
   const doubt = context.takeDoubt() ?? (isMatched ? applied.doubt : undefined)

@@ -4,7 +4,8 @@ import { nameOf, stringAt } from '../../chain/fields.ts'
 import { fixedRandom } from '../../chain/generated.ts'
 import { mergedList } from '../../chain/input/cluster.ts'
 import { stepsOf } from '../../chain/input/objects.ts'
-import { storageKeyOf } from '../../chain/server/cluster.ts'
+import { NAMESPACES } from '../../chain/match.ts'
+import { namespaceAssumption, SYSTEM_NAMESPACES, storageKeyOf } from '../../chain/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../chain/status.ts'
 import type { AdmissionChain, ChainObserver, ChainRequest, ChainResult } from '../../chain/types.ts'
 import type { JsonObject } from '../../json.ts'
@@ -80,6 +81,7 @@ export class ScanServer {
         )
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit({ ...sent, user }, ports, this.#without(sent))
+    this.#assumeNamespace(sent)
     const [doubt] = doubts
     if (doubt !== undefined && result.steps.some(({ stage }) => stage === 'mutating-policy')) {
       const message = `a MutatingAdmissionPolicy may change the object: ${doubt}`
@@ -102,6 +104,13 @@ export class ScanServer {
     if (!hasPorts && !(namespace && this.#chain.cluster.list(QUOTAS, namespace).length > 0)) return
     const kept = this.#rivals.get(name) ?? new Map<string, JsonObject>()
     this.#rivals.set(name, kept.set(storageKeyOf(object), object))
+  }
+
+  #assumeNamespace({ namespace }: ChainRequest): void {
+    const { isComplete, get } = this.#chain.cluster
+    if (!namespace || isComplete || SYSTEM_NAMESPACES.has(namespace)) return
+    if (!get(NAMESPACES, '', namespace))
+      this.#remarks.notice('assumed', namespaceAssumption(namespace))
   }
 
   /** The cluster may hold the very object that is scanned, which must not stand in its own way. */

@@ -17,7 +17,7 @@ export class ObjectVerdicts {
     const { policy } = judgement
     const known = this.#policies.get(policy)
     if (judgement.verdict === 'skip') {
-      if (known === undefined) this.#policies.set(policy, judgement)
+      if (known === undefined) this.#policies.set(policy, skipOf(judgement))
     } else if (judgement.verdict === 'pass') {
       if (known !== 'found') this.#policies.set(policy, 'passed')
     } else if (via === undefined || !this.#repeats(judgement, via)) {
@@ -50,4 +50,15 @@ export class ObjectVerdicts {
         each.via !== via && each.finding.policy === policy && each.finding.verdict === verdict,
     )
   }
+}
+
+/** Thousands of objects are skipped by the same judgement, and share one entry for it. */
+const skips = new WeakMap<SkippedPolicy, SkippedPolicy>()
+
+function skipOf(judgement: SkippedPolicy): SkippedPolicy {
+  const known = skips.get(judgement)
+  if (known !== undefined) return known
+  const skip = { policy: judgement.policy, reason: judgement.reason }
+  skips.set(judgement, skip)
+  return skip
 }

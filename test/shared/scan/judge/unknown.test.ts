@@ -64,6 +64,13 @@ interface Row {
 /** In each, a scan that guessed would pass what the cluster refuses. */
 const ROWS: Row[] = [
   {
+    name: 'a label that only the old object has',
+    policies: [policy('p', 'false', about(['*'], { objectSelector: { matchLabels: labels } }))],
+    known: { operation: 'UPDATE' },
+    more: { old: [{ name: 'old.yaml', text: yamlOf(pod({}, {}, { labels })) }] },
+    says: '--old',
+  },
+  {
     name: 'the labels that a namespaceSelector needs',
     policies: [policy('p', 'false', inProduction)],
     objects: [production],

@@ -148,6 +148,7 @@ describe('operations', () => {
   const old = [{ name: 'old.yaml', text: settings('a') }]
   const unchanged = 'oldObject == null || oldObject.data == object.data'
   test.each([
+    ["the client's own options are not known", {}, 'has(request.options.fieldManager)', 'unknown'],
     ['an object is new by default', {}, unchanged, 'pass'],
     ['one with an old version is updated', { old }, unchanged, 'fail'],
     ['unless CREATE is asked for', { old, operation: 'CREATE' }, unchanged, 'pass'],
