@@ -21,6 +21,10 @@ export interface JudgedRequest {
   context: ChainContext
   /** False if `request.user` is only a stand-in. */
   isUserKnown: boolean
+  /** False if `request.oldObject` is only a stand-in. */
+  isOldKnown?: boolean
+  /** The same request, but `doubt` is told whenever a stand-in or a guessed field is read. */
+  watch?(request: RequestAttributes, doubt: (text: string) => void): RequestAttributes
   /** False for a policy that is not asked this time. */
   asks(policy: string): boolean
 }

@@ -4,12 +4,13 @@ import type { ClusterEntry } from '../../chain/server/cluster.ts'
 import { loadUsable } from '../../chain/server/load.ts'
 import type { InputObject } from '../../chain/source.ts'
 import type { AdmissionChain } from '../../chain/types.ts'
+import { describePolicy } from '../describe.ts'
 import type { ScanInput } from '../input.ts'
 import type { ImageJudge, ScanPorts } from '../ports.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import type { ScanPolicy } from '../report.ts'
 import { type AppliedPolicy, applyPolicies } from './bindings.ts'
-import { chosenPolicies, describePolicy } from './choice.ts'
+import { chosenPolicies } from './choice.ts'
 import { assumedDefinitions } from './definitions.ts'
 import { type GivenObject, gatherCluster } from './gather.ts'
 import {
@@ -45,7 +46,7 @@ export async function loadCluster(
   const { minor, isComplete, namespace } = input
   const given = gatherCluster(input, remarks)
   const documents = given.filter(isImagePolicy)
-  const images = await imageJudgeOf(documents, ports)
+  const images = await imageJudgeOf(documents, ports, namespace)
   remarks.take(images ?? {})
   const knownPolicies = [...given.filter(isPolicy).map(describePolicy), ...(images?.policies ?? [])]
   const chosen = new Map(
@@ -84,11 +85,15 @@ export async function loadCluster(
   }
 }
 
-async function imageJudgeOf(documents: readonly InputObject[], { images, now }: ScanPorts) {
-  if (images !== undefined) return images(documents)
+async function imageJudgeOf(
+  documents: readonly InputObject[],
+  { images, now }: ScanPorts,
+  namespace?: string,
+) {
+  if (images !== undefined) return images(documents, namespace)
   if (documents.length === 0) return undefined
   const { offlineImages } = await import('../images/offline.ts')
-  return offlineImages(documents, now)
+  return offlineImages(documents, now, namespace)
 }
 
 function isPolicy(input: InputObject): boolean {

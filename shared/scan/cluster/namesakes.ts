@@ -1,9 +1,10 @@
-import { nameOf, stringAt, withMetadata } from '../../chain/fields.ts'
+import { nameOf, withMetadata } from '../../chain/fields.ts'
 import { identityOf, placed } from '../../chain/input/cluster.ts'
 import { mergePatch } from '../../chain/merge/merge-patch.ts'
 import type { InputObject } from '../../chain/source.ts'
 import { grouped } from '../../grouped.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
+import { controlOf } from '../describe.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import { type GivenObject, paramTest } from './gather.ts'
 import { isAdmissionRule, kindOf, POLICY } from './kinds.ts'
@@ -30,10 +31,6 @@ export function withoutNamesakes(
     return own.some(isParam) ? agreed(own, remarks) : applied(own, remarks)
   })
   return withoutSharedControls(named, remarks)
-}
-
-export function controlOf({ object }: InputObject): string {
-  return stringAt(object, 'metadata', 'labels', 'controlId')
 }
 
 function inScope(input: InputObject, namespace: string | undefined): JsonObject {

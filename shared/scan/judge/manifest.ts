@@ -64,13 +64,17 @@ export class ManifestJudge {
     asks: JudgedRequest['asks'],
     hear: Hear,
   ): Promise<JudgedRequest | undefined> {
-    const { seen, written, isUserKnown } = served
+    const { seen, written, isUserKnown, isOldKnown } = served
     for (const finding of served.findings) hear(finding)
     if (seen === undefined) return undefined
     const { chain, images } = this.#cluster
     const context = doubtingContext(chain.cluster, this.#settings.now)
+    const watch: JudgedRequest['watch'] = (request, doubt) =>
+      withWatches(request, served, { ...context, doubt })
     const { judgements = [], pinned } =
-      (images && (await images.judge({ request: seen, context, isUserKnown, asks }))) ?? {}
+      (images &&
+        (await images.judge({ request: seen, context, isUserKnown, isOldKnown, asks, watch }))) ??
+      {}
     const request = pinned ? { ...seen, object: pinned } : seen
     const guarded = withWatches(request, served, context)
     const { invocations, settled } = this.#selector.select(guarded, served.isOldKnown, context)

@@ -1,0 +1,27 @@
+import { nameOf, objectAt, stringAt } from '../chain/fields.ts'
+import type { InputObject } from '../chain/source.ts'
+import type { ScanPolicy } from './report.ts'
+
+/** Libraries have no common prefix for their annotations, so only the end of a key counts. */
+export function describePolicy(input: InputObject): ScanPolicy {
+  const annotations = objectAt(input.object, 'metadata', 'annotations')
+  const annotated = (key: RegExp) =>
+    stringAt(annotations, Object.keys(annotations).find((each) => key.test(each)) ?? '').trim()
+  const control = controlOf(input)
+  const description = annotated(/(^|\/)description$/)
+  const url = annotated(/(^|\/)(controlUrl|url)$/)
+  const severity = annotated(/(^|\/)severity$/)
+  return {
+    name: nameOf(input.object),
+    kind: stringAt(input.object, 'kind'),
+    ...(control && { control }),
+    ...(description && { description }),
+    ...(url && { url }),
+    ...(severity && { severity }),
+    place: input.locate?.('metadata.name'),
+  }
+}
+
+export function controlOf({ object }: InputObject): string {
+  return stringAt(object, 'metadata', 'labels', 'controlId')
+}
