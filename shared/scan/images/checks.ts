@@ -7,10 +7,10 @@ import { hasDigest } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { isNewImage } from '../../policy/update/new-images.ts'
-import type { DoubtingLedger, ImageDoubt, Watched } from './doubts.ts'
+import { type DoubtingLedger, type ImageDoubt, isAboutImage, type Watched } from './doubts.ts'
 import { withOneImage } from './fields.ts'
 import type { PinnedRequest } from './pinning.ts'
-import { mayCompareDigests, sourceOf } from './sources.ts'
+import { imagesRead, mayCompareDigests, sourceOf } from './sources.ts'
 import type { EngineRun, ImageCheck } from './types.ts'
 
 /** One call of the validating webhook. */
@@ -102,7 +102,12 @@ async function validationChecks(
   const [failed] = checks
   if (failed?.status !== 'failed') return checks
   const source = sourceOf(alone.prepared.policy, index)
-  const images = /image/i.test(source) ? await imagesAtFault(alone, result, exam) : []
+  const images = await imagesAtFault(
+    alone,
+    result,
+    imagesRead(source, result.value, exam.view),
+    exam,
+  )
   const doubts = digestDoubts(images, exam)
   const given = [
     ...result.calls.map(({ answer }) => (answer.kind === 'value' ? answer.value : null)),
@@ -126,14 +131,14 @@ async function validationChecks(
 async function imagesAtFault(
   alone: AppliedImagePolicy,
   { value, calls }: Watched<Finding>,
+  images: readonly string[],
   exam: Examination,
 ): Promise<readonly string[]> {
   if (value.status === 'error') {
     return calls
-      .filter(({ answer }) => answer.kind === 'error')
+      .filter(({ call, answer }) => answer.kind === 'error' && isAboutImage(call))
       .map(({ call }) => String(call.args[0]))
   }
-  const { images } = value
   const { request } = exam.view
   if (request.object === null || images.length < 2 || images.length > MAX_PROBED_IMAGES)
     return images

@@ -9,9 +9,9 @@ import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { EngineRun, UnresolvedImages } from './types.ts'
 
-export const NO_REGISTRY = 'needs the registry: use --images, or --registry FOLDER for a recording'
-const NO_HTTP = 'calls an HTTP service: use --images, with its host in http.allow of the config'
-const NO_USER = 'reads request.userInfo: name the user with --user and --group'
+export const NO_REGISTRY =
+  'it needs the registry; use --images, or --registry FOLDER for a recording'
+const NO_HTTP = 'it calls an HTTP service; use --images, with its host in http.allow of the config'
 
 /** Something that a cluster would have known, and the scan does not. */
 export interface ImageDoubt {
@@ -31,8 +31,13 @@ export interface Watched<T> {
   calls: { call: HostCall; answer: HostAnswer }[]
 }
 
+/** True if the first argument of the call is an image. */
+export function isAboutImage({ name }: HostCall): boolean {
+  return COUNTS.has(name) || ABOUT_IMAGES.has(name)
+}
+
 export function missingNamespace(name = ''): string {
-  return `depends on Namespace ${name}, which is not given: add it to the input`
+  return `it depends on namespace ${name}; give its Namespace`
 }
 
 /** A ledger that tells the gaps in a scan's knowledge from the errors that a cluster would meet too. */
@@ -55,15 +60,10 @@ export class DoubtingLedger extends CallLedger {
     return watched
   }
 
-  /** A view on which reading an unknown user or Namespace raises a doubt. */
+  /** A view on which reading a stand-in or an unknown Namespace raises a doubt. */
   viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
     const view = viewOf(request, before)
-    const activation = { ...view.activation }
-    if (!this.#run.asked.isUserKnown) {
-      onRead(Object(activation.request), 'userInfo', () =>
-        this.#seen.doubts.push({ message: NO_USER, isGuess: true }),
-      )
-    }
+    const activation = { ...view.activation, ...this.#watched(view) }
     const { namespaceObject } = activation
     activation.namespaceObject = () => {
       if (view.namespace.state.status === 'unknown')
@@ -73,9 +73,22 @@ export class DoubtingLedger extends CallLedger {
     return { ...view, activation }
   }
 
+  /** Only expressions get these, since the engine itself reads all over the request. */
+  #watched({ request, activation }: RequestView): RequestView['activation'] {
+    const { asked } = this.#run
+    const stored = asked.isOldKnown === false ? asked.request.oldObject : request.oldObject
+    const plain = { ...asked.request, object: request.object, oldObject: stored }
+    const doubt = (message: string) => this.#seen.doubts.push({ message, isGuess: true })
+    const { object, oldObject, user } = asked.watch?.(plain, doubt) ?? plain
+    return {
+      object,
+      oldObject,
+      request: { ...Object(activation.request), object, oldObject, userInfo: user },
+    }
+  }
+
   override answer(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
-    const image =
-      COUNTS.has(call.name) || ABOUT_IMAGES.has(call.name) ? String(call.args[0]) : undefined
+    const image = isAboutImage(call) ? String(call.args[0]) : undefined
     // Whatever digest mutate adds to a tag, it is the one that the tag means.
     if (call.name === TAG_CALL && this.unresolved.has(image ?? ''))
       return { kind: 'value', value: true }
@@ -103,14 +116,4 @@ export class DoubtingLedger extends CallLedger {
     if (name.startsWith('resource.')) return !this.#run.asked.context.cluster.isComplete
     return name.startsWith('http.')
   }
-}
-
-function onRead(holder: Record<string, unknown>, key: string, notice: () => void): void {
-  const value = holder[key]
-  Object.defineProperty(holder, key, {
-    get() {
-      notice()
-      return value
-    },
-  })
 }

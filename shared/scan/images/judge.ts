@@ -1,9 +1,9 @@
-import { stringAt } from '../../chain/fields.ts'
 import type { InputObject } from '../../chain/source.ts'
 import { policiesFor } from '../../engine/selection.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'
+import { describePolicy } from '../describe.ts'
 import type { ImageJudge, PolicyJudgement } from '../ports.ts'
-import type { ScanFinding, ScanPolicy } from '../report.ts'
+import type { ScanFinding } from '../report.ts'
 import { loadDocuments } from './documents.ts'
 import { imageFields } from './fields.ts'
 import { withoutStandIns } from './pinning.ts'
@@ -29,7 +29,7 @@ export async function imageJudge(
     select: policiesFor(deployed),
   }
   return {
-    policies: [...written].map(([key, input]) => described(key, input)),
+    policies: [...written].map(([name, input]) => ({ ...describePolicy(input), name })),
     faults,
     async judge(asked) {
       const keys = [...written.keys()].filter((key) => asked.asks(key))
@@ -68,16 +68,4 @@ function verdictOf(
   return status === 'failed' && validationActions.includes('Deny') && cluster?.mode !== 'audit'
     ? 'fail'
     : 'warn'
-}
-
-function described(name: string, { object, locate }: InputObject): ScanPolicy {
-  const at = (...path: string[]) => stringAt(object, 'metadata', ...path) || undefined
-  return {
-    name,
-    kind: stringAt(object, 'kind'),
-    control: at('labels', 'controlId'),
-    description: at('annotations', 'policies.kyverno.io/description'),
-    severity: at('annotations', 'policies.kyverno.io/severity'),
-    place: locate?.('metadata.name'),
-  }
 }

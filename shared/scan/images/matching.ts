@@ -38,7 +38,7 @@ export function undecidedSelector(namespace: string | undefined): ImageOutcome {
   return outcomeOf('unknown', missingNamespace(namespace), 'matchConstraints.namespaceSelector')
 }
 
-function outcomeOf(
+export function outcomeOf(
   status: ImageCheck['status'],
   message: string,
   check = 'matchConditions',

@@ -28,18 +28,16 @@ export interface PinnedRequest {
 
 /** The request as the mutating webhooks leave it, apart from their annotations. */
 export async function pinRequest(sent: AdmissionRequest, run: EngineRun): Promise<PinnedRequest> {
-  const [digests, unresolved, missing] = [
-    new Map<string, string>(),
-    new Map<string, string>(),
-    new Map<string, string>(),
-  ]
-  if (!isPatchable(sent)) return { known: sent, judged: sent, unresolved, missing }
+  if (!isPatchable(sent)) return notPinned(sent)
   const request = withPatches(sent, await keepDigests(viewOf(sent), run.call, run.isolate))
   const view = viewOf(request)
   const { extraction, update } = view
   const places =
     update?.images.places ?? (extraction.status === 'ok' ? extraction.found.images : [])
   const policies = places.length === 0 ? [] : await pinningPolicies(view, run)
+  const digests = new Map<string, string>()
+  const unresolved = new Map<string, string>()
+  const missing = new Map<string, string>()
   const standIns = new Map<string, string>()
   const standIn = (image: string, why: string) => {
     standIns.set(image, STAND_IN_DIGEST)
@@ -60,6 +58,10 @@ export async function pinRequest(sent: AdmissionRequest, run: EngineRun): Promis
   await Promise.all([...new Set(places.map(({ image }) => image))].map(resolve))
   const known = withPatches(request, pinPatches(places, digests))
   return { known, judged: withPatches(known, pinPatches(places, standIns)), unresolved, missing }
+}
+
+export function notPinned(request: AdmissionRequest): PinnedRequest {
+  return { known: request, judged: request, unresolved: new Map(), missing: new Map() }
 }
 
 async function pinningPolicies(view: RequestView, { call, isolate, inquiry }: EngineRun) {

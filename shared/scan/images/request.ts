@@ -1,18 +1,19 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
+import type { ServedResource } from '../../chain/catalog.ts'
+import type { RequestAttributes } from '../../chain/context.ts'
 import { matchRequest } from '../../chain/match.ts'
 import { convertedTo } from '../../chain/review.ts'
 import { createIsolate, type Isolate } from '../../engine/isolate.ts'
 import type { EngineCall } from '../../engine/types.ts'
 import type { JsonObject } from '../../json.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
-import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
-import { BREAK_GLASS_LABEL } from '../../webhook/safe-namespaces.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { DoubtingLedger, NO_REGISTRY } from './doubts.ts'
 import { examine } from './examine.ts'
 import { lookupsIn } from './lookups.ts'
-import { undecidedSelector } from './matching.ts'
-import { pinRequest } from './pinning.ts'
+import { outcomeOf } from './matching.ts'
+import { notPinned, pinRequest } from './pinning.ts'
 import type { EngineRun, ImageOutcome, ImageSettings } from './types.ts'
 import { admissionRequest, type ImageWebhook, reachOf } from './webhooks.ts'
 
@@ -36,42 +37,46 @@ export async function admitImages(
   const called = calledWebhooks(asked, deployment.webhooks)
   // An update keeps its digests even under policies that match only CREATE.
   if (called.length === 0 && asked.request.operation !== 'UPDATE') return { outcomes: [] }
-  const sent = admissionRequest(asked.request.resource, asked.request)
+  // Without the stored object, any image may be new.
+  const attributes =
+    asked.isOldKnown === false ? { ...asked.request, oldObject: null } : asked.request
+  const sent = admissionRequest(attributes.resource, attributes)
   const reach = reachOf(sent, asked, deployment.settings.cluster)
   const start = engineFor(asked, deployment)
+  const pinning =
+    reach === 'called' ? await pinRequest(sent, start({ scope: 'ivpol' })) : notPinned(sent)
+  const { known, judged, unresolved, missing } = pinning
   const outcomes: RequestOutcomes['outcomes'] = []
-  if (reach !== 'called' && reach !== 'assumed') {
-    const outcome = reach === 'unknown' ? undecidedSelector(sent.namespace) : reach
-    for (const { route, resource } of called) {
-      const selected = await deployment.select(
-        { ...sent, resource: resource.gvr },
-        start(route).call,
-      )
-      outcomes.push(...selected.map(({ policy }) => ({ policy, outcome, request: sent })))
-    }
-    return { outcomes }
-  }
-  const { known, judged, unresolved, missing } = await pinRequest(sent, start({ scope: 'ivpol' }))
   for (const { route, resource } of called) {
-    const converted = convertedTo(
-      resource,
-      { ...asked.request, object: judged.object },
-      asked.context,
-    )
-    const request =
-      resource === asked.request.resource ? judged : admissionRequest(resource, converted)
+    const { request, guess } =
+      resource === attributes.resource
+        ? { request: judged }
+        : converted(resource, { ...attributes, object: judged.object }, asked)
     const run = start(route)
     const ledger = new DoubtingLedger(run, unresolved)
-    const found = await examine({ ...run, ledger, missing, view: ledger.viewOf(request) })
+    const fixed = reach === 'called' ? guess : reach
+    const found = fixed
+      ? (await deployment.select(request, run.call)).map(({ policy }) => [policy, fixed] as const)
+      : await examine({ ...run, ledger, missing, view: ledger.viewOf(request) })
     for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
   }
-  if (
-    reach === 'assumed' &&
-    outcomes.some(({ policy, outcome }) => asked.asks(policyKey(policy)) && hasFailed(outcome))
-  ) {
-    asked.context.assume(`namespaces that are not given have no label ${BREAK_GLASS_LABEL}`)
-  }
   return { outcomes, ...(known !== sent && known.object !== null && { pinned: known.object }) }
+}
+
+/** The request in another version. `guess` is the outcome if only a conversion webhook could tell. */
+function converted(
+  resource: ServedResource,
+  attributes: RequestAttributes,
+  { context }: JudgedRequest,
+) {
+  const guesses: ImageOutcome[] = []
+  const assume = (text: string) =>
+    guesses.push(outcomeOf('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
+  const request = admissionRequest(
+    resource,
+    convertedTo(resource, attributes, { ...context, assume }),
+  )
+  return { request, guess: guesses[0] }
 }
 
 function calledWebhooks(
@@ -87,10 +92,6 @@ function calledWebhooks(
       ? []
       : [{ route, resource }]
   })
-}
-
-function hasFailed(outcome: ImageOutcome): boolean {
-  return 'checks' in outcome && outcome.checks.some(({ status }) => status === 'failed')
 }
 
 const NO_DEADLINE = new AbortController().signal

@@ -1,6 +1,8 @@
 import { allChainsOf } from '../../cel/chains.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
+import type { Finding } from '../../engine/evaluation.ts'
 import { type JsonValue, stringifyJson } from '../../json.ts'
+import { imagesOf } from '../../policy/images.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 
@@ -27,6 +29,21 @@ function withVariables(root: CheckedExpression, variables: CompiledPolicy['varia
     }
   }
   return [...reached].map(({ source }) => source).join('\n')
+}
+
+/** The images that a validation is about: those of the lists that it names, such as `initContainers`. */
+export function imagesRead(
+  source: string,
+  { prepared, images }: Finding,
+  view: RequestView,
+): readonly string[] {
+  const found = imagesOf(prepared, view)
+  if (found.status === 'error' || !/image/i.test(source)) return []
+  const words = new Set(source.match(/[\w-]+/g))
+  const named = new Set(
+    Object.entries(found.map).flatMap(([list, all]) => (words.has(list) ? all : [])),
+  )
+  return named.size === 0 ? images : images.filter((image) => named.has(image))
 }
 
 /**

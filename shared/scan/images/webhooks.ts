@@ -19,7 +19,8 @@ import { policySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { givenNamespace } from './lookups.ts'
-import type { JudgedCluster } from './types.ts'
+import { undecidedSelector } from './matching.ts'
+import type { ImageOutcome, JudgedCluster } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */
 export interface ImageWebhook {
@@ -66,12 +67,12 @@ export function admissionRequest(
   return parseReview({ apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request })
 }
 
-/** Whether the cluster calls our webhooks at all. `assumed`: unless the namespace has the break-glass label. */
+/** Whether the cluster calls our webhooks at all. A namespace that is not given has no break-glass label. */
 export function reachOf(
   request: AdmissionRequest,
   { context }: JudgedRequest,
   { webhooks = {} }: JudgedCluster = {},
-): { skipped: string } | 'called' | 'assumed' | 'unknown' {
+): ImageOutcome | 'called' {
   if (request.resource.group === ADMISSION_GROUP)
     return { skipped: 'webhooks are never called for admission configurations' }
   if (!matchesObject(webhooks.objectSelector, request))
@@ -82,6 +83,5 @@ export function reachOf(
   )
   if (isSafe === false || isSelected === false)
     return { skipped: `the webhooks leave namespace ${request.namespace} out` }
-  if (isSelected === undefined) return 'unknown'
-  return isSafe ? 'called' : 'assumed'
+  return isSelected ? 'called' : undecidedSelector(request.namespace)
 }

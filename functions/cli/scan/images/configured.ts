@@ -3,7 +3,6 @@ import { readConfig } from '#functions/config/files.ts'
 import { readPolicyFiles } from '#functions/config/policy-files.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { imagePolicyKey, isException } from '#shared/chain/input/image-policies.ts'
-import { isImagePolicy, readObjects } from '#shared/chain/input/objects.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import { imageJudge } from '#shared/scan/images/judge.ts'
@@ -22,7 +21,7 @@ export async function configuredImages(io: Io, options: ScanImageOptions): Promi
     options.images || options.registry !== undefined
       ? await (await import('./services.ts')).openServices(io, options, config, cluster)
       : undefined
-  const own = project?.documents ?? []
+  const ownFiles = new Set(project?.files.map(({ name }) => name))
   const mode = cluster.mode === 'audit' ? ', which is in audit mode' : ''
   const origin = project
     ? [`image policies are judged for cluster ${cluster.name} of ${options.config}${mode}`]
@@ -31,11 +30,11 @@ export async function configuredImages(io: Io, options: ScanImageOptions): Promi
   const load =
     project || options.images ? policyOptions : { ...STAND_IN_SETTINGS, ...policyOptions }
   return {
-    async images(given, namespace = 'default') {
-      const documents = [...own, ...given]
+    async images(documents, namespace = 'default') {
+      const own = documents.filter(({ locate }) => ownFiles.has(locate?.('kind').file ?? ''))
       if (project === undefined && documents.every(isException)) return undefined
       const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
-      const added = given.filter((each) => !ownNames.has(nameIn(each, namespace)))
+      const added = documents.filter((each) => !ownNames.has(nameIn(each, namespace)))
       const judge = await imageJudge(documents, {
         load: { ...load, defaultNamespace: namespace },
         now: Date.now(),
@@ -47,7 +46,7 @@ export async function configuredImages(io: Io, options: ScanImageOptions): Promi
         faults: [...judge.faults, ...absentPolicies(cluster, documents, namespace)],
       }
     },
-    policies: project?.others ?? [],
+    policies: project?.files ?? [],
     ...(cluster.kubernetes !== undefined && { kubernetes: cluster.kubernetes }),
     paths: project?.paths ?? [],
     notices: [...origin, ...(outside?.notes ?? [])].map((message) => ({ type: 'info', message })),
@@ -77,21 +76,13 @@ function absentPolicies(
 
 async function readOwnFiles(file: string) {
   const { config, folder, policyOptions } = await readConfig(file)
-  const files = (await readPolicyFiles(path.join(folder, config.policies))).map(
-    ({ file: name, text }) => ({ name, text, ...readObjects(name, text) }),
-  )
+  const read = await readPolicyFiles(path.join(folder, config.policies))
+  const files = read.map(({ file: name, text }) => ({ name, text }))
   const roots = (config.trust ?? []).map(({ trustedRoot }) => trustedRoot)
   return {
     config,
     policyOptions,
-    documents: files.flatMap(({ objects }) => objects.filter(isImagePolicy)),
-    // The scan reads these again, and reports their faults. An exception may name a policy of any kind.
-    others: files
-      .filter(
-        ({ objects, faults }) =>
-          faults.length > 0 || !objects.every(isImagePolicy) || objects.some(isException),
-      )
-      .map(({ name, text }) => ({ name, text })),
+    files,
     paths: [file, ...[config.policies, ...roots].map((each) => path.join(folder, each))].map(
       (each) => path.resolve(each),
     ),

@@ -14,7 +14,7 @@ export interface ScanImageOptions {
 /** What a project and the registries add to a scan. */
 export interface OpenedImages {
   images: ScanPorts['images']
-  /** Files of the project's policy folder that hold more than image policies. */
+  /** The project's policy folder. The scan hands its image policies to `images`. */
   policies: ScanFile[]
   kubernetes?: string
   /** The project's own files and folders, absolute: they are watched, but are not manifests. */
