@@ -10,10 +10,14 @@ import {
   type Pair,
   parseAllDocuments,
   type Scalar,
+  visit,
+  type YAMLError,
   type YAMLMap,
 } from 'yaml'
-import { isJsonObject, type JsonValue, setOwn } from '../json.ts'
+import type { JsonValue } from '../json.ts'
 import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/documents.ts'
+import { doubleQuoted, ESCAPED_GAP } from './escapes.ts'
+import { listOutline, type Outline, OutlineFields, outlineOf } from './outline.ts'
 import { jsonOf, NotJson, resolve } from './scalars.ts'
 
 /** One thing that keeps a document from being JSON, and where. */
@@ -23,15 +27,33 @@ export interface YamlFault {
 }
 
 /** The documents of a text, scalars left as they are written: what they are is for Go's rules to say, not for the library's. */
-export function parseNodes(text: string, lineCounter: LineCounter): readonly Document.Parsed[] {
+export function parseNodes(text: string, lineCounter?: LineCounter): readonly Document.Parsed[] {
   const found = parseAllDocuments(text, {
-    lineCounter,
+    ...(lineCounter && { lineCounter }),
     prettyErrors: false,
     // The library would compare every pair of keys; the reader below asks a map.
     uniqueKeys: false,
     schema: 'failsafe',
   })
-  return Array.isArray(found) ? found : []
+  if (ESCAPED_GAP.test(text)) for (const document of found) mendEscapedGaps(document, text)
+  return found
+}
+
+function mendEscapedGaps(document: Document, text: string): void {
+  visit(document, {
+    Scalar(_, node) {
+      if (node.type !== 'QUOTE_DOUBLE' || !node.range) return
+      // Bad escapes are among the document's errors already.
+      node.source = doubleQuoted(text.slice(node.range[0], node.range[1]), () => undefined)
+    },
+  })
+}
+
+/** The syntax errors of a document. The library need not know the `!!` tags, which are resolved here. */
+export function problemsOf(document: Document, text: string): YAMLError[] {
+  return [...document.errors, ...document.warnings].filter(
+    ({ code, pos }) => code !== 'TAG_RESOLVE_FAILED' || !text.startsWith('!!', pos[0]),
+  )
 }
 
 /**
@@ -41,9 +63,10 @@ export function parseNodes(text: string, lineCounter: LineCounter): readonly Doc
 export function readNodes(
   document: Document,
   maxValues: number,
-): { value: JsonValue; faults: readonly YamlFault[] } {
+): { value: JsonValue; outline: Outline; faults: readonly YamlFault[] } {
   const reader = new Reader(document, maxValues)
-  return { value: reader.run(), faults: reader.faults }
+  const outline = reader.run()
+  return { value: outline.value, outline, faults: reader.faults }
 }
 
 /** Ends a document that has become too large. */
@@ -61,11 +84,11 @@ class Reader {
     this.#maxValues = maxValues
   }
 
-  run(): JsonValue {
+  run(): Outline {
     try {
       return this.#read(this.#document.contents as Node | null, 1)
     } catch (thrown) {
-      return this.#note(thrown)
+      return outlineOf(this.#note(thrown), 0, 0)
     }
   }
 
@@ -76,17 +99,22 @@ class Reader {
     return null
   }
 
-  #read(node: Node | null, depth: number): JsonValue {
-    if (node === null) return null
+  #read(node: Node | null, depth: number): Outline {
+    if (node === null) return outlineOf(null, 0, 0)
     if (++this.#values > this.#maxValues) {
       throw new TooMuch(node, `more than ${this.#maxValues} values in one document`)
     }
     if (depth > MAX_JSON_DEPTH) throw new TooMuch(node, `nested deeper than ${MAX_JSON_DEPTH}`)
-    if (isAlias(node)) return this.#alias(node, depth)
+    const [start = 0, end = 0] = node.range ?? []
+    if (isAlias(node)) {
+      const anchored = this.#alias(node, depth)
+      return { ...anchored, start, end, anchored }
+    }
+    if (isMap(node)) return this.#map(node, depth).outline(start)
+    if (!isSeq(node)) return outlineOf(isScalar(node) ? this.#scalar(node) : null, start, end)
     // The items of a sequence are nodes: nobody has put anything else there.
-    if (isSeq(node)) return node.items.map((item) => this.#read(item as Node | null, depth + 1))
-    if (isMap(node)) return this.#map(node, depth)
-    return isScalar(node) ? this.#scalar(node) : null
+    const items = node.items.map((item) => this.#read(item as Node | null, depth + 1))
+    return listOutline(items, start)
   }
 
   #scalar(node: Scalar): JsonValue {
@@ -97,54 +125,65 @@ class Reader {
     }
   }
 
-  #alias(alias: Alias, depth: number): JsonValue {
+  #alias(alias: Alias, depth: number): Outline {
     if (++this.#aliases > MAX_YAML_ALIASES) {
       throw new TooMuch(alias, `more than ${MAX_YAML_ALIASES} aliases expanded in one document`)
     }
     const target = alias.resolve(this.#document)
-    if (target !== undefined) return this.#read(target, depth + 1)
-    return this.#note(new NotJson(alias, `alias *${alias.source} has no anchor before it`))
+    if (target === undefined) {
+      const message =
+        'this alias has no anchor before it: a value that starts with * must be quoted'
+      return outlineOf(this.#note(new NotJson(alias, message)), 0, 0)
+    }
+    if ((alias.range?.[0] ?? 0) < (target.range?.[1] ?? 0)) {
+      throw new TooMuch(alias, 'aliases form a cycle: this one is inside its own anchor')
+    }
+    return this.#read(target, depth + 1)
   }
 
-  /** The keys of the map itself win over those merged into it. */
-  #map(map: YAMLMap, depth: number): JsonValue {
-    const own: { [key: string]: JsonValue } = {}
-    const merged: JsonValue[] = []
+  /** Against the YAML specification, kubectl lets a merge overwrite the keys that stand before it. */
+  #map(map: YAMLMap, depth: number): OutlineFields {
+    const fields = new OutlineFields()
+    const written = new Set<string>()
     for (const { key, value } of map.items as Pair<Node | null, Node | null>[]) {
       const before = this.faults.length
-      const read = this.#read(value, depth + 1)
-      if (!isMergeKey(key)) this.#set(own, key ?? map, read)
-      else if (this.faults.length === before) merged.push(...this.#merge(key, read))
+      const [start = 0, end = 0] = key?.range ?? []
+      const read = value === null ? outlineOf(null, start, start) : this.#read(value, depth + 1)
+      if (!isMergeKey(key)) fields.set(this.#name(key ?? map, written), read, start, end)
+      else if (this.faults.length === before) this.#merge(key, read, fields)
     }
-    for (const each of merged) {
-      for (const [key, value] of Object.entries(each as { [key: string]: JsonValue })) {
-        if (!Object.hasOwn(own, key)) setOwn(own, key, value)
-      }
-    }
-    return own
+    return fields
   }
 
-  #set(map: { [key: string]: JsonValue }, node: Node, value: JsonValue): void {
+  #name(node: Node, written: Set<string>): string {
     const key = keyText(node)
     if (key === undefined) {
       this.#note(new NotJson(node, 'a key must be a string, a number or a boolean'))
-    } else if (Object.hasOwn(map, key)) {
+    } else if (written.has(key)) {
       this.#note(new NotJson(node, `key ${JSON.stringify(key)} occurs twice`))
-    } else setOwn(map, key, value)
+    } else written.add(key)
+    return key ?? ''
   }
 
-  /** The maps that a merge key names: one, or several of which the first wins. */
-  #merge(key: Node, value: JsonValue): JsonValue[] {
-    const maps = Array.isArray(value) ? value : [value]
-    if (maps.every(isJsonObject)) return maps
-    this.#note(new NotJson(key, 'map merge requires map or sequence of maps as the value'))
-    return []
+  /** A merge key names one map, or several of which the first wins. */
+  #merge(key: Node, value: Outline, into: OutlineFields): void {
+    const named = Array.isArray(value.children) ? value.children : [value]
+    const maps = named.map(({ children }) => children)
+    if (!maps.every((map) => map instanceof Map)) {
+      this.#note(new NotJson(key, 'map merge requires map or sequence of maps as the value'))
+      return
+    }
+    for (const map of maps.reverse()) {
+      for (const [name, field] of map) into.set(name, field, field.keyStart, field.keyEnd)
+    }
   }
 }
 
-/** True for a plain `<<`, which brings the entries of other maps. */
-export function isMergeKey(key: unknown): key is Scalar {
-  return isScalar(key) && key.type === 'PLAIN' && key.value === '<<' && key.tag === undefined
+/** True for a `<<` that brings the entries of other maps. yq writes it as `!!merge <<`. */
+function isMergeKey(key: unknown): key is Scalar {
+  if (!isScalar(key) || key.source !== '<<') return false
+  if (key.tag === undefined) return key.type === 'PLAIN'
+  return key.tag === '!' || key.tag === 'tag:yaml.org,2002:merge'
 }
 
 /** A key as text. Numbers and booleans are written out; Go has nothing for null and for collections. */

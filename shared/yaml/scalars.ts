@@ -119,17 +119,28 @@ function toInteger(sign: string, digits: string): bigint {
 
 /** What is left of it after Go has written it as JSON and the API server has read that: a float of integral value is an int. */
 export function jsonOf(node: Scalar, value: Resolved): JsonValue {
-  if (typeof value === 'bigint') return integerOf(node, value)
-  if (typeof value !== 'number') return value
-  if (!Number.isFinite(value)) throw new NotJson(node, `${node.source} is not a JSON number`)
-  if (!Number.isInteger(value)) return value
-  // Go writes floats from 1e21 on with an exponent, and those stay floats.
-  return Math.abs(value) < 1e21 ? integerOf(node, BigInt(value)) : new JsonDouble(value)
+  const json = toJson(value)
+  if (json !== undefined) return json
+  // Digits may be a secret, which `.inf` and `.nan` are not.
+  const what = WORDS.has(node.source ?? '') ? node.source : 'a number this large'
+  throw new NotJson(node, `${what} is not a JSON number`)
 }
 
-function integerOf(node: Scalar, value: bigint): JsonValue {
-  if (!Number.isFinite(Number(value))) {
-    throw new NotJson(node, `${node.source} is not a JSON number`)
-  }
-  return parseJson(value.toString())
+/** The value of a scalar without quotes or tag. Undefined for a number that JSON does not have. */
+export function plainJson(text: string): JsonValue | undefined {
+  if (!MAY_BE_NO_STRING.test(text)) return text
+  return SMALL_INTEGER.test(text) ? Number(text) : toJson(plain(text))
+}
+
+/** Numbers, and all of `WORDS`. */
+const MAY_BE_NO_STRING = /^(?:[-+.0-9~]|[ynotf][a-z]{0,4}$|$)/i
+const SMALL_INTEGER = /^[1-9][0-9]{0,14}$/
+
+function toJson(value: Resolved): JsonValue | undefined {
+  if (typeof value !== 'bigint' && typeof value !== 'number') return value
+  if (!Number.isFinite(Number(value))) return undefined
+  if (typeof value === 'bigint') return parseJson(value.toString())
+  if (!Number.isInteger(value)) return value
+  // Go writes floats from 1e21 on with an exponent, and those stay floats.
+  return Math.abs(value) < 1e21 ? toJson(BigInt(value)) : new JsonDouble(value)
 }

@@ -100,8 +100,8 @@ describe('a plain scalar is what Go makes of it and the API server then reads', 
   })
 
   test('a number of more digits than a float has is refused, and at once', () => {
-    expect(faultOf(() => one('1'.repeat(350)))).toMatch(/111 is not a JSON number$/)
-    expect(faultOf(() => one('1'.repeat(1_000_000)))).toMatch(/111 is not a JSON number$/)
+    expect(faultOf(() => one('1'.repeat(350)))).toMatch(/this large is not a JSON number$/)
+    expect(faultOf(() => one('1'.repeat(1_000_000)))).toMatch(/this large is not a JSON number$/)
   })
 })
 
@@ -123,6 +123,9 @@ describe('maps', () => {
       'a: &a {x: 1}\nb: &b {x: 2, z: 2}\nv: {<<: [*a, *b]}',
       { a: { x: 1 }, b: { x: 2, z: 2 }, v: { x: 1, z: 2 } },
     ],
+    ['a merge overwrites the keys before it', '{a: 1, <<: {a: 2}}', { a: 2 }],
+    ['the last of two merge keys wins', '{<<: {a: 2}, <<: {a: 3}}', { a: 3 }],
+    ['a merge key may have its tag', '!!merge <<: {a: 1}', { a: 1 }],
     ['a quoted merge key is an ordinary one', '{"<<": 1}', { '<<': 1 }],
   ])('%s', (_, text, value) => {
     expect(parseYaml(text)).toEqual([value])

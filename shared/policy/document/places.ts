@@ -1,15 +1,4 @@
-import {
-  type Document,
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  type LineCounter,
-  type Node,
-  Scalar,
-  type YAMLMap,
-} from 'yaml'
-import { isMergeKey, keyText } from '../../yaml/reader.ts'
+import { descend, type Outline } from '../../yaml/outline.ts'
 import type { Path } from './shape.ts'
 
 /** A place in a file, one-based; columns count code points. */
@@ -23,51 +12,73 @@ export const NO_PLACE: Place = { line: 0, column: 0 }
 
 const SURROGATE_PAIR = /[\ud800-\udbff][\udc00-\udfff]/g
 
-/** The text of a file and where its lines begin. */
+/** The text of a file, or the part of it that begins at `origin`. */
 export class Source {
-  readonly #text: string
-  readonly #lines: LineCounter
+  readonly text: string
+  readonly #origin: Place
+  #lineStarts: number[] | undefined
 
-  constructor(text: string, lines: LineCounter) {
-    this.#text = text
-    this.#lines = lines
+  constructor(text: string, origin: Place = { line: 1, column: 1 }) {
+    this.text = text
+    this.#origin = origin
   }
 
-  startsWith(text: string, offset: number): boolean {
-    return this.#text.startsWith(text, offset)
+  /** Like `place`, but the column counts UTF-16 code units. Also has the offsets of the line. */
+  position(offset: number): Place & { lineStart: number; lineEnd: number } {
+    this.#lineStarts ??= lineStartsOf(this.text)
+    const starts = this.#lineStarts
+    let index = 0
+    for (let after = starts.length; after - index > 1; ) {
+      const middle = (index + after) >> 1
+      if ((starts[middle] ?? 0) <= offset) index = middle
+      else after = middle
+    }
+    const lineStart = starts[index] ?? 0
+    return {
+      line: this.#origin.line + index,
+      column: offset - lineStart + (index === 0 ? this.#origin.column : 1),
+      lineStart,
+      lineEnd: (starts[index + 1] ?? this.text.length + 1) - 1,
+    }
   }
 
   place(offset: number): Place {
-    const { line, col } = this.#lines.linePos(offset)
-    if (line === 0) return { line: 1, column: 1 }
+    const { line, column, lineStart } = this.position(offset)
     // A line of compact JSON can have megabytes, too many to split into code points.
-    const pairs = this.#text.slice(offset - (col - 1), offset).match(SURROGATE_PAIR)
-    return { line, column: col - (pairs?.length ?? 0) }
+    const pairs = this.text.slice(lineStart, offset).match(SURROGATE_PAIR)
+    return { line, column: column - (pairs?.length ?? 0) }
   }
 
-  placeInText(node: Node | null, offset: number): Place {
-    if (!isScalar(node) || node.range === undefined || node.range === null) return NO_PLACE
-    const [start, end] = node.range
-    if (typeof node.value !== 'string') return this.place(start)
-    const written = this.#text.slice(start, end)
+  /** Where a message about a path should point: at a scalar, or else at the nearest key. */
+  placeOf(root: Outline, path: Path, at?: 'key'): Place {
+    const { node, isFound } = descend(root, path)
+    const isScalar = isFound && node.children === undefined && node.anchored === undefined
+    return this.place((isScalar && at !== 'key') || node.keyStart < 0 ? node.start : node.keyStart)
+  }
+
+  placeInText(root: Outline, path: Path, offset: number): Place {
+    const { node, isFound } = descend(root, path)
+    if (!isFound || node.children !== undefined) return NO_PLACE
+    const { start, end } = node.anchored ?? node
+    const written = this.text.slice(start, end)
+    const value = typeof node.value === 'string' ? node.value : written
     const inset = written.startsWith('"') || written.startsWith("'") ? 1 : 0
-    if (written.slice(inset, inset + node.value.length) === node.value) {
+    if (written.slice(inset, inset + value.length) === value) {
       return this.place(start + inset + offset)
     }
-    if (node.type === Scalar.BLOCK_LITERAL) return this.#placeInBlock(node.value, start, offset)
-    const from = node.type === Scalar.BLOCK_FOLDED ? written.indexOf('\n') : inset
+    if (written.startsWith('|')) return this.#placeInBlock(value, start, offset)
+    const from = written.startsWith('>') ? written.indexOf('\n') : inset
     const body = written.slice(from, written.length - inset)
-    return this.place(start + from + writtenOffset(body, node.value.slice(0, offset), written[0]))
+    return this.place(start + from + writtenOffset(body, value.slice(0, offset), written[0]))
   }
 
   /** In a `|` block, each line of the value is an indented line of the file. */
   #placeInBlock(value: string, start: number, offset: number): Place {
     const before = value.slice(0, offset).split('\n')
-    const header = this.place(start).line
-    const line = header + before.length
-    const lineStart = this.#lines.lineStarts[line - 1]
+    const line = this.position(start).line + before.length
+    const lineStart = this.#lineStarts?.[line - this.#origin.line]
     if (lineStart === undefined) return this.place(start)
-    const written = this.#text.slice(lineStart).split('\n', 1)[0] ?? ''
+    const written = this.text.slice(lineStart).split('\n', 1)[0] ?? ''
     const text = value.split('\n')[before.length - 1] ?? ''
     const indent = written.indexOf(text)
     const column = [...(before.at(-1) ?? '')].length + Math.max(indent, 0) + 1
@@ -92,59 +103,8 @@ function writtenOffset(body: string, before: string, quote = ''): number {
   return body.trimEnd().length
 }
 
-/** The node a path leads to, and the offset a message about it should point at. */
-export function locate(
-  document: Document,
-  path: Path,
-  at?: 'key',
-): { node: Node | null; offset: number } {
-  let node: Node | null = document.contents
-  let offset = node?.range?.[0] ?? 0
-  for (const [index, step] of path.entries()) {
-    const parent = resolved(document, node)
-    const found = child(document, parent, step)
-    if (found === undefined) return { node: null, offset }
-    node = found.node
-    const isLast = index === path.length - 1
-    const pointAtValue = isScalar(node) && isLast && at !== 'key'
-    offset = (pointAtValue ? node?.range?.[0] : (found.key ?? node?.range?.[0])) ?? offset
-  }
-  return { node: resolved(document, node), offset }
-}
-
-/** The child of a map or list, with the offset of its key if it has one. */
-function child(
-  document: Document,
-  parent: Node | null,
-  step: string | number,
-): { node: Node | null; key?: number } | undefined {
-  if (isSeq(parent) && typeof step === 'number') {
-    return step < parent.items.length ? { node: parent.items[step] as Node | null } : undefined
-  }
-  if (!isMap(parent)) return undefined
-  const pair = parent.items.find(({ key }) => !isMergeKey(key) && keyText(key) === step)
-  if (pair === undefined) return mergedChild(document, parent, step)
-  const key = (pair.key as Node | null)?.range?.[0]
-  return { node: pair.value as Node | null, ...(key === undefined ? {} : { key }) }
-}
-
-/** Looks up a child in the maps merged in with `<<`. */
-function mergedChild(
-  document: Document,
-  parent: YAMLMap,
-  step: string | number,
-): ReturnType<typeof child> {
-  for (const { key, value } of parent.items) {
-    if (!isMergeKey(key)) continue
-    const target = resolved(document, value as Node | null)
-    for (const map of isSeq(target) ? target.items : [target]) {
-      const found = child(document, resolved(document, map as Node | null), step)
-      if (found !== undefined) return found
-    }
-  }
-  return undefined
-}
-
-function resolved(document: Document, node: Node | null): Node | null {
-  return isAlias(node) ? (node.resolve(document) ?? null) : node
+function lineStartsOf(text: string): number[] {
+  const starts = [0]
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) starts.push(at + 1)
+  return starts
 }

@@ -1,10 +1,11 @@
-import { type Document, LineCounter } from 'yaml'
+import type { Document } from 'yaml'
 import { utf8 } from '../../bytes.ts'
 import { JsonDouble, type JsonValue } from '../../json.ts'
 import { MAX_POLICY_BYTES, MAX_POLICY_VALUES } from '../../limits/documents.ts'
 import { MAX_LISTED_FAULTS } from '../../limits/review.ts'
-import { parseNodes, readNodes } from '../../yaml/reader.ts'
-import { locate, NO_PLACE, type Place, Source } from './places.ts'
+import type { Outline } from '../../yaml/outline.ts'
+import { parseNodes, problemsOf, readNodes } from '../../yaml/reader.ts'
+import { NO_PLACE, type Place, Source } from './places.ts'
 import { type DocumentFault, type Faults, isRecord, own, type Path } from './shape.ts'
 
 /** One YAML or JSON document as plain data, with source positions. */
@@ -39,17 +40,16 @@ export function readDocuments(text: string): FileContents {
 
 /** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
 export function readExactDocuments(text: string, maxValues: number): FileContents<JsonValue> {
-  const lines = new LineCounter()
   let parsed: readonly Document.Parsed[]
   try {
-    parsed = parseNodes(text, lines)
+    parsed = parseNodes(text)
   } catch (error) {
     // Nesting that exhausts the parser's stack lands here.
     return refusedFile(
       `the file cannot be parsed: ${error instanceof Error ? error.name : 'error'}`,
     )
   }
-  const source = new Source(text, lines)
+  const source = new Source(text)
   const contents: FileContents<JsonValue> = { documents: [], faults: [] }
   for (const document of parsed) readDocument(document, source, maxValues, contents)
   return contents
@@ -65,23 +65,25 @@ function readDocument(
   maxValues: number,
   into: FileContents<JsonValue>,
 ): void {
-  const problems = [...document.errors, ...document.warnings].filter(
-    ({ code, pos }) => code !== 'TAG_RESOLVE_FAILED' || !source.startsWith('!!', pos[0]),
-  )
+  const problems = problemsOf(document, source.text)
   for (const problem of problems.slice(0, MAX_LISTED_FAULTS)) {
     into.faults.push({ message: problem.message, place: source.place(problem.pos[0]) })
   }
   if (problems.length > 0 || document.contents === null) return
-  const { value, faults } = readNodes(document, maxValues)
+  const { value, outline, faults } = readNodes(document, maxValues)
   for (const { message, node } of faults) {
     into.faults.push({ message, place: source.place(node.range?.[0] ?? 0) })
   }
   if (faults.length > 0 || value === null) return
-  into.documents.push({
-    value,
-    place: (path, at) => source.place(locate(document, path, at).offset),
-    placeInText: (path, offset) => source.placeInText(locate(document, path).node, offset),
-  })
+  into.documents.push(sourceDocument(source, outline))
+}
+
+export function sourceDocument(source: Source, outline: Outline): SourceDocument<JsonValue> {
+  return {
+    value: outline.value,
+    place: (path, at) => source.placeOf(outline, path, at),
+    placeInText: (path, offset) => source.placeInText(outline, path, offset),
+  }
 }
 
 /**

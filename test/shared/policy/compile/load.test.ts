@@ -243,12 +243,16 @@ describe('text that is not a document', () => {
     {
       name: 'aliases without an anchor',
       text: 'a: *b\n',
-      faults: ['a.yaml:1:4 POLICY_INVALID : alias *b has no anchor before it'],
+      faults: [
+        'a.yaml:1:4 POLICY_INVALID : this alias has no anchor before it: a value that starts with * must be quoted',
+      ],
     },
     {
       name: 'an alias of itself',
       text: 'a: &a [*a]\n',
-      faults: ['a.yaml:1:8 POLICY_INVALID : more than 100 aliases expanded in one document'],
+      faults: [
+        'a.yaml:1:8 POLICY_INVALID : aliases form a cycle: this one is inside its own anchor',
+      ],
     },
     {
       name: 'a billion laughs',

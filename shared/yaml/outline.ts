@@ -1,0 +1,69 @@
+import { type JsonObject, type JsonValue, setOwn } from '../json.ts'
+
+/** A value and where it is written, as offsets in its text. Every parser here makes these. */
+export interface Outline {
+  value: JsonValue
+  start: number
+  /** Only scalars and aliases have a length. */
+  end: number
+  /** Both are -1 for the root and for the items of a list. */
+  keyStart: number
+  keyEnd: number
+  children: Map<string, Outline> | Outline[] | undefined
+  /** What an alias stands for. */
+  anchored: Outline | undefined
+}
+
+export function outlineOf(
+  value: JsonValue,
+  start: number,
+  end: number,
+  children?: Outline['children'],
+): Outline {
+  return { value, start, end, keyStart: -1, keyEnd: -1, children, anchored: undefined }
+}
+
+export function listOutline(items: Outline[], start: number): Outline {
+  const values = items.map(({ value }) => value)
+  return outlineOf(values, start, start, items)
+}
+
+/** A map that is being read. */
+export class OutlineFields {
+  readonly #value: JsonObject = {}
+  readonly #children = new Map<string, Outline>()
+
+  has(name: string): boolean {
+    return this.#children.has(name)
+  }
+
+  set(name: string, child: Outline, keyStart: number, keyEnd: number): void {
+    child.keyStart = keyStart
+    child.keyEnd = keyEnd
+    setOwn(this.#value, name, child.value)
+    this.#children.set(name, child)
+  }
+
+  outline(start: number): Outline {
+    return outlineOf(this.#value, start, start, this.#children)
+  }
+}
+
+export function childOf({ children }: Outline, step: string | number): Outline | undefined {
+  if (Array.isArray(children)) return typeof step === 'number' ? children[step] : undefined
+  return typeof step === 'string' ? children?.get(step) : undefined
+}
+
+/** The value at a path, or else its nearest parent. */
+export function descend(
+  root: Outline,
+  path: readonly (string | number)[],
+): { node: Outline; isFound: boolean } {
+  let node = root
+  for (const step of path) {
+    const child = childOf(node, step)
+    if (child === undefined) return { node, isFound: false }
+    node = child
+  }
+  return { node, isFound: true }
+}
