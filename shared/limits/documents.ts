@@ -9,6 +9,9 @@ export const MAX_POLICY_BYTES = MIB
 /** YAML aliases expanded in one document: stops the "billion laughs". */
 export const MAX_YAML_ALIASES = 100
 
+/** A YAML key without `?`, characters: parsers look no further for its colon. */
+export const MAX_YAML_KEY_CHARS = 1024
+
 /** Values in one YAML document that is no policy, aliases expanded: an object of the largest size etcd takes has far fewer. */
 export const MAX_YAML_VALUES = 1_000_000
 

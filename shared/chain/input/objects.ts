@@ -1,49 +1,30 @@
-import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
-import { MAX_FAULTS } from '../../limits/review.ts'
+import type { JsonValue } from '../../json.ts'
 import { isPolicyKind, POLICY_GROUP } from '../../policy/document/kinds.ts'
 import type { Path } from '../../policy/document/shape.ts'
-import { fieldAt, listAt, stringAt } from '../fields.ts'
+import { fieldAt, stringAt } from '../fields.ts'
 import type { InputFault, InputObject, InputPlace } from '../source.ts'
-import { type InputDocument, readInputDocuments } from './documents.ts'
+import { keepAll } from './documents.ts'
+import { eachObject, type WrittenObject } from './stream.ts'
 
 /** The Kubernetes objects of a YAML or JSON text, with Lists expanded. Never throws. */
 export function readObjects(
   file: string,
   text: string,
 ): { objects: InputObject[]; faults: InputFault[] } {
-  const { documents, faults } = readInputDocuments(file, text)
-  const objects: InputObject[] = []
-  for (const document of documents) {
-    for (const { value, path } of itemsOf(document.value, [])) {
-      const locate = (field: string, offset?: number): InputPlace => ({
-        file,
-        ...placeIn(document, [...path, ...stepsOf(field, value)], offset),
-      })
-      const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
-      if (isJsonObject(value) && missing.length === 0) objects.push({ object: value, locate })
-      else if (faults.length < MAX_FAULTS) {
-        const message = `not a Kubernetes object: ${missing.join(' and ')} not set`
-        faults.push({ message, place: locate('') })
-      }
-    }
+  const { values, faults } = keepAll(file, text, eachObject(file, text))
+  return { objects: values.map((each) => inputObjectOf(file, each)), faults }
+}
+
+export function inputObjectOf(
+  file: string,
+  { value, source, outline }: WrittenObject,
+): InputObject {
+  const locate = (field: string, offset?: number): InputPlace => {
+    const path = stepsOf(field, value)
+    const inText = offset === undefined ? undefined : source.placeInText(outline(), path, offset)
+    return { file, ...(inText?.line ? inText : source.placeOf(outline(), path)) }
   }
-  return { objects, faults: faults.slice(0, MAX_FAULTS) }
-}
-
-function itemsOf(value: JsonValue, path: Path): { value: JsonValue; path: Path }[] {
-  if (!isList(value)) return [{ value, path }]
-  // The API server leaves the type out of the items of a PodList.
-  const kind = stringAt(value, 'kind').slice(0, -'List'.length)
-  const type = kind === '' ? {} : { apiVersion: stringAt(value, 'apiVersion'), kind }
-  return listAt(value, 'items').flatMap((item, index) =>
-    itemsOf(isJsonObject(item) ? { ...type, ...item } : item, [...path, 'items', index]),
-  )
-}
-
-/** A custom kind may end in `List` too, so the items decide. */
-function isList(value: JsonValue): value is JsonObject {
-  const items = fieldAt(value, 'items')
-  return stringAt(value, 'kind').endsWith('List') && (Array.isArray(items) || items === null)
+  return { object: value, locate }
 }
 
 /** Splits `spec.ports[0]` or `data[a.txt]`. Only the value can tell an index from a key like `0`. */
@@ -54,11 +35,6 @@ export function stepsOf(field: string, root: JsonValue): Path {
     value = Array.isArray(holder) ? holder[Number(bracketed)] : fieldAt(holder, bracketed)
     return Array.isArray(holder) ? Number(bracketed) : bracketed
   })
-}
-
-function placeIn(document: InputDocument, path: Path, offset: number | undefined) {
-  const inText = offset === undefined ? undefined : document.placeInText(path, offset)
-  return inText !== undefined && inText.line > 0 ? inText : document.place(path)
 }
 
 /** True for an image policy or an exception. Our functions hold these, not the API server. */

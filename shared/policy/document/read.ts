@@ -39,7 +39,7 @@ export function readDocuments(text: string): FileContents {
 }
 
 /** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
-export function readExactDocuments(text: string, maxValues: number): FileContents<JsonValue> {
+function readExactDocuments(text: string, maxValues: number): FileContents<JsonValue> {
   let parsed: readonly Document.Parsed[]
   try {
     parsed = parseNodes(text)

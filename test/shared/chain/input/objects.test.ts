@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { nameOf } from '#shared/chain/fields.ts'
 import { readObjects } from '#shared/chain/input/objects.ts'
 import { JsonDouble } from '#shared/json.ts'
+import { MAX_INPUT_BYTES } from '#shared/limits/inputs.ts'
 
 const yaml = (name: string) => `apiVersion: v1\nkind: Pod\nmetadata:\n  name: ${name}\n`
 const json = (name: string) => `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"${name}"}}`
@@ -51,7 +52,8 @@ describe('reading objects', () => {
     ['an item without a kind', 'kind: List\nitems:\n- apiVersion: v1', 3, ': kind not set'],
     ['a repeated key', `${yaml('a')}kind: Pod`, 5, 'occurs twice'],
     ['JSON that is cut off', '{\n"kind": "Pod"', 2, 'must end with a }'],
-    ['a flood of commas', `[${','.repeat(510_000)}]`, 1, 'too much for one file'],
+    ['a flood of commas', `[${','.repeat(130_000)}]`, 1, 'too much for one document'],
+    ['a file too large to keep', ' '.repeat(MAX_INPUT_BYTES + 1), 1, 'too much for one file'],
     ['an alias of itself', 'a: &a [*a]', 1, 'aliases'],
   ])('refuses %s at its line', (_, text, line, message) => {
     expect(readObjects('f', text)).toMatchObject({

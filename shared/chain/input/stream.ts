@@ -1,0 +1,98 @@
+import { isJsonObject, type JsonObject } from '../../json.ts'
+import { MAX_FAULTS } from '../../limits/review.ts'
+import { splitDocuments } from '../../yaml/split.ts'
+import { UNRENDERED_TEMPLATE } from '../../yaml/survey.ts'
+import { stringAt } from '../fields.ts'
+import type { InputFault } from '../source.ts'
+import { readPart, type WrittenValue } from './documents.ts'
+import { isList, type OpenList, openParsedList, openUnparsedList } from './lists.ts'
+
+export interface WrittenObject extends WrittenValue {
+  value: JsonObject
+  /** What else has comments about it: its List, or what stands above the file's first `---`. */
+  around: readonly WrittenValue[]
+}
+
+type Reading = Generator<WrittenObject | InputFault>
+
+/** The objects and faults of a YAML or JSON text, one at a time, with Lists expanded. Never throws. */
+export function* eachObject(file: string, text: string): Reading {
+  let faults = 0
+  let isTemplate = false
+  for (const each of readFile(file, text, () => true)) {
+    if ('message' in each) {
+      if (++faults === MAX_FAULTS) {
+        yield { message: 'too many faults: the rest of the file is not read', place: each.place }
+        return
+      }
+      // Rendering may mend whatever else is wrong with a template.
+      if (isTemplate) continue
+      isTemplate = each.message === UNRENDERED_TEMPLATE
+    }
+    yield each
+  }
+}
+
+/** Like `eachObject`, without the faults. It parses only what could be of these kinds. */
+export function* eachObjectOfKinds(
+  file: string,
+  text: string,
+  kinds: ReadonlySet<string>,
+): Generator<WrittenObject> {
+  const spelling = spellingOf(kinds)
+  if (!spelling.test(text)) return
+  let faults = 0
+  for (const each of readFile(file, text, (part) => spelling.test(part))) {
+    if ('message' in each) {
+      if (++faults === MAX_FAULTS) return
+    } else if (kinds.has(stringAt(each.value, 'kind'))) yield each
+  }
+}
+
+/** Only an escape or a tag like `!!binary` can make a word that the text does not have as it is. */
+function spellingOf(kinds: ReadonlySet<string>): RegExp {
+  const words = [...kinds].map((kind) => (/^[\w-]+$/.test(kind) ? `${kind}(?:List)*(?!\\w)` : ''))
+  return new RegExp([...words, /\\(?:[xU\r\n]|u00)|![!<]/.source].join('|'))
+}
+
+function* readFile(file: string, text: string, isWanted: (text: string) => boolean): Reading {
+  let heading: WrittenValue[] = []
+  for (const part of splitDocuments(text)) {
+    const around = heading
+    heading = []
+    const mayBeHeading = part.line === 1 && part.column === 1 && !/^ *[^\s#]/m.test(part.text)
+    if (!mayBeHeading && !isWanted(part.text)) continue
+    const read = openUnparsedList(file, part, isWanted) ?? readPart(file, part)
+    if (Array.isArray(read)) yield* read
+    else if ('items' in read) yield* readList(file, read, around)
+    else if (isList(read.value)) yield* readList(file, openParsedList(read), around)
+    else if (read.value !== null) yield asObject(file, read, around)
+    else if (mayBeHeading) heading = [read]
+  }
+}
+
+function* readList(file: string, list: OpenList, outer: readonly WrittenValue[]): Reading {
+  const around = [...outer, ...list.envelope]
+  for (const item of list.items) {
+    if ('message' in item) yield item
+    else if (isList(item.value)) yield* readList(file, openParsedList(item), around)
+    else yield asObject(file, item, around)
+  }
+}
+
+function asObject(
+  file: string,
+  { value, source, outline, comments }: WrittenValue,
+  around: readonly WrittenValue[],
+): WrittenObject | InputFault {
+  const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
+  if (!isJsonObject(value) || missing.length > 0) {
+    const message = `not a Kubernetes object: ${missing.join(' and ')} not set`
+    return { message, place: { file, ...source.placeOf(outline(), []) } }
+  }
+  if (!Object.hasOwn(value, 'items')) return { value, source, outline, comments, around }
+  return {
+    message: 'kubectl takes any object with "items" for a List, and would not send this one',
+    place: { file, ...source.placeOf(outline(), ['items'], 'key') },
+  }
+}

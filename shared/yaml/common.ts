@@ -1,0 +1,146 @@
+import type { JsonValue } from '../json.ts'
+import { MAX_JSON_DEPTH, MAX_YAML_KEY_CHARS } from '../limits/documents.ts'
+import { CommonTokens, giveUp, UNCOMMON } from './common-tokens.ts'
+import { listOutline, type Outline, OutlineFields, outlineOf } from './outline.ts'
+
+/**
+ * Reads a document in the YAML that manifests are commonly written in, several times as fast as
+ * the library. Undefined for all else: anchors, tags, merges, `?` keys, tabs and every mistake.
+ * Each line of the text must end in a line feed alone.
+ */
+export function readCommonYaml(
+  text: string,
+  maxValues: number,
+): { outline: Outline; comments: readonly number[] } | undefined {
+  if (!text.endsWith('\n') || /^(?:---|\.\.\.)|\ufeff/m.test(text)) return undefined
+  const tokens = new CommonTokens(text)
+  try {
+    return { outline: new CommonParser(tokens, maxValues).document(), comments: tokens.comments }
+  } catch (thrown) {
+    // A scalar of millions of words exhausts the stack of a regular expression.
+    if (thrown === UNCOMMON || thrown instanceof RangeError) return undefined
+    throw thrown
+  }
+}
+
+/** Outside brackets, each method stops at the first token of the line after what it has read. */
+class CommonParser {
+  readonly #tokens: CommonTokens
+  #valuesLeft: number
+
+  constructor(tokens: CommonTokens, maxValues: number) {
+    this.#tokens = tokens
+    this.#valuesLeft = maxValues - 1
+  }
+
+  document(): Outline {
+    const tokens = this.#tokens
+    tokens.skip()
+    if (tokens.column < 0) return outlineOf(null, 0, 0)
+    const root = this.#node(-1, 1, true)
+    return tokens.column < 0 && root.children !== undefined ? root : giveUp()
+  }
+
+  /** `indent` is the column of its parent. No block collection may open on the line of a key. */
+  #node(indent: number, depth: number, mayOpen: boolean): Outline {
+    const tokens = this.#tokens
+    const start = tokens.at
+    const first = tokens.text[start]
+    if (first === '|' || first === '>') return tokens.block(indent)
+    if (first === '[' || first === '{') {
+      const node = this.#flow(depth)
+      return tokens.skip() ? node : giveUp()
+    }
+    if (mayOpen && tokens.isAt('-')) return this.#list(depth)
+    const value = tokens.scalar(false)
+    if (mayOpen && tokens.isAt(':')) return this.#map(value, start, depth)
+    const end = tokens.at
+    if (!tokens.skip()) giveUp()
+    return tokens.column > indent ? tokens.folded(start, indent) : outlineOf(value, start, end)
+  }
+
+  #list(depth: number): Outline {
+    const tokens = this.#tokens
+    const { at: start, column } = tokens
+    const items: Outline[] = []
+    while (tokens.column === column && tokens.isAt('-')) {
+      this.#count(depth)
+      const after = ++tokens.at
+      tokens.skip()
+      items.push(tokens.column > column ? this.#node(column, depth + 1, true) : tokens.empty(after))
+    }
+    return tokens.column > column ? giveUp() : listOutline(items, start)
+  }
+
+  #map(firstKey: JsonValue, start: number, depth: number): Outline {
+    const tokens = this.#tokens
+    const { column } = tokens
+    const fields = new OutlineFields()
+    for (let key = firstKey, keyStart = start; ; key = tokens.scalar(false)) {
+      if (!tokens.isAt(':')) giveUp()
+      this.#count(depth)
+      const name = this.#name(key, keyStart, fields)
+      const keyEnd = tokens.at++
+      fields.set(name, this.#afterKey(column, depth + 1), keyStart, keyEnd)
+      if (tokens.column !== column) return tokens.column > column ? giveUp() : fields.outline(start)
+      keyStart = tokens.at
+    }
+  }
+
+  #afterKey(column: number, depth: number): Outline {
+    const tokens = this.#tokens
+    const after = tokens.at
+    const isBelow = tokens.skip()
+    if (tokens.column > column) return this.#node(column, depth, isBelow)
+    return tokens.column === column && tokens.isAt('-') ? this.#list(depth) : tokens.empty(after)
+  }
+
+  /** Unlike the library, Go does not mind how lines are indented between brackets or quotes. */
+  #flow(depth: number): Outline {
+    const tokens = this.#tokens
+    const start = tokens.at
+    const first = tokens.text[start]
+    if (first !== '[' && first !== '{') return outlineOf(tokens.scalar(true), start, tokens.at)
+    const fields = first === '{' ? new OutlineFields() : undefined
+    const items: Outline[] = []
+    const closing = first === '{' ? '}' : ']'
+    do {
+      tokens.at++
+      tokens.skip()
+      if (tokens.text[tokens.at] === closing) break
+      this.#count(depth)
+      if (fields === undefined) items.push(this.#flow(depth + 1))
+      else this.#flowField(fields, depth + 1)
+      tokens.skip()
+    } while (tokens.text[tokens.at] === ',')
+    if (tokens.text[tokens.at++] !== closing) giveUp()
+    return fields?.outline(start) ?? listOutline(items, start)
+  }
+
+  #flowField(fields: OutlineFields, depth: number): void {
+    const tokens = this.#tokens
+    const keyStart = tokens.at
+    const name = this.#name(tokens.scalar(true), keyStart, fields)
+    if (!tokens.isAt(':') && !(tokens.text[keyStart] === '"' && tokens.text[tokens.at] === ':')) {
+      giveUp()
+    }
+    const keyEnd = tokens.at++
+    tokens.skip()
+    fields.set(name, this.#flow(depth), keyStart, keyEnd)
+  }
+
+  /** Checks the key that was just read. */
+  #name(key: JsonValue, start: number, fields: OutlineFields): string {
+    const { at, lineStart, text } = this.#tokens
+    if (start < lineStart || at - start > MAX_YAML_KEY_CHARS || key === '<<') giveUp()
+    const isText = typeof key === 'string'
+    if (!isText && typeof key !== 'boolean' && !/^[1-9]\d{0,14}$|^0$/.test(text.slice(start, at)))
+      giveUp()
+    const name = isText ? key : String(key)
+    return fields.has(name) ? giveUp() : name
+  }
+
+  #count(depth: number): void {
+    if (--this.#valuesLeft < 0 || depth >= MAX_JSON_DEPTH) giveUp()
+  }
+}

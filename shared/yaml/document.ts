@@ -1,0 +1,76 @@
+import { AdmissionError } from '../errors.ts'
+import { type JsonValue, parseJson } from '../json.ts'
+import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_LINES, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
+import { MIB } from '../limits/units.ts'
+import { readCommonYaml } from './common.ts'
+import { jsonOutline } from './json-text.ts'
+import type { Outline } from './outline.ts'
+import { cutterOf, type TextPart } from './parts.ts'
+import type { TextFault } from './survey.ts'
+import { readUncommonYaml } from './uncommon.ts'
+
+/** Offsets count in `text`, whose lines end in line feeds. An empty document has the value null. */
+export type ParsedPart =
+  | { text: string; value: JsonValue; outline(): Outline; comments: readonly number[] }
+  | { text: string; faults: readonly TextFault[] }
+
+/** What the library would accept, while kubectl refuses it or reads something else. */
+const REFUSED: readonly [RegExp, string][] = [
+  [/^---/, 'invalid document separator: only a comment may follow --- on its line'],
+  [
+    /[^\t\n -~\x85\xa0-\ufffd]/,
+    'control characters are not allowed: save the file as UTF-8 text, or use an escape',
+  ],
+  [
+    /[\x85\u2028\u2029]/,
+    'kubectl takes this invisible character for a line break: remove it, or use an escape',
+  ],
+]
+
+/** Parses one document in bounded memory. Never throws, and no fault quotes a value. */
+export function parsePart(part: TextPart): ParsedPart {
+  const excess = excessOf(part)
+  if (excess !== undefined) {
+    const message = `too much for one document: more than ${excess}. Only a complete List may be larger`
+    return { text: '', faults: [{ message, offset: 0 }] }
+  }
+  const text = part.text.includes('\r') ? part.text.replaceAll(/\r\n?/g, '\n') : part.text
+  if (part.syntax !== 'yaml') {
+    const parsed = parseJsonPart(text)
+    if (part.syntax === 'json' || 'value' in parsed) return parsed
+  }
+  // kubectl ends the last line too, which shows in a block scalar.
+  return parseYamlPart(text.endsWith('\n') ? text : `${text}\n`)
+}
+
+function excessOf(part: TextPart): string | undefined {
+  const { length } = part.text
+  if (length <= MAX_DOCUMENT_LINES) return undefined
+  if (length > MAX_DOCUMENT_CHARS) return `${MAX_DOCUMENT_CHARS / MIB} MiB`
+  const lines = cutterOf(part)(length, length).line - part.line
+  return lines > MAX_DOCUMENT_LINES ? `${MAX_DOCUMENT_LINES} lines` : undefined
+}
+
+function parseYamlPart(text: string): ParsedPart {
+  for (const [pattern, message] of REFUSED) {
+    const offset = text.search(pattern)
+    if (offset >= 0) return { text, faults: [{ message, offset }] }
+  }
+  const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text)
+  if ('faults' in read) return { text, faults: read.faults }
+  return { text, value: read.outline.value, outline: () => read.outline, comments: read.comments }
+}
+
+function parseJsonPart(text: string): ParsedPart {
+  try {
+    const value = parseJson(text, { maxValues: MAX_DOCUMENT_VALUES })
+    let outline: Outline | undefined
+    return { text, value, outline: () => (outline ??= jsonOutline(text, value)), comments: [] }
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    const [, at = 0, cause = ''] =
+      /offset (\d+) .*?(: .*?)(?:, found ".*)?$/s.exec(thrown.message) ?? []
+    const offset = Math.min(Number(at), text.trimEnd().length)
+    return { text, faults: [{ message: `JSON is not valid${cause}`, offset }] }
+  }
+}

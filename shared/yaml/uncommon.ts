@@ -1,0 +1,51 @@
+import type { ErrorCode, YAMLError } from 'yaml'
+import { MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
+import { MAX_LISTED_FAULTS } from '../limits/review.ts'
+import { type Outline, outlineOf } from './outline.ts'
+import { parseNodes, problemsOf, readNodes } from './reader.ts'
+import { survey, TAB_INDENTATION, type TextFault, UNRENDERED_TEMPLATE } from './survey.ts'
+
+const HELM_ACTION = /\{\{(?:- |\s*(?:\$?\.(?:Values|Release|Chart)|include|template|toYaml)\b)/
+const TOO_DEEP = 'the document is nested too deeply'
+
+/** For the library's messages that quote the text, which may be a Secret, or that help little. */
+const MESSAGES: Partial<Record<ErrorCode, string>> = {
+  BAD_DQ_ESCAPE: 'invalid escape sequence: double the backslash, or use single quotes',
+  BAD_SCALAR_START: 'a value that starts with this character must be quoted',
+  BLOCK_AS_IMPLICIT_KEY: 'a map cannot start here: check the indentation, or quote the value',
+  RESOURCE_EXHAUSTION: TOO_DEEP,
+  TAB_AS_INDENT: TAB_INDENTATION,
+  TAG_RESOLVE_FAILED: 'unknown tag: a value that starts with ! must be quoted',
+}
+
+/** Reads any one document with the library, or says what is wrong with it. */
+export function readUncommonYaml(
+  text: string,
+): { outline: Outline; comments: readonly number[] } | { faults: readonly TextFault[] } {
+  try {
+    const comments = survey(text)
+    if (!Array.isArray(comments)) return { faults: [comments] }
+    const [document] = parseNodes(text)
+    if (document === undefined) return { outline: outlineOf(null, 0, 0), comments }
+    // Later syntax errors mostly follow from the first.
+    const [problem] = problemsOf(document, text)
+    if (problem !== undefined) return { faults: [syntaxFault(problem, text)] }
+    const { outline, faults } = readNodes(document, MAX_DOCUMENT_VALUES)
+    if (faults.length === 0) return { outline, comments }
+    const listed = faults.slice(0, MAX_LISTED_FAULTS)
+    return {
+      faults: listed.map(({ message, node }) => ({ message, offset: node.range?.[0] ?? 0 })),
+    }
+  } catch {
+    // Each engine has its own error for an exhausted stack.
+    return { faults: [{ message: TOO_DEEP, offset: 0 }] }
+  }
+}
+
+function syntaxFault({ code, message, pos }: YAMLError, text: string): TextFault {
+  const offset = Math.min(pos[0], text.trimEnd().length)
+  const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1, text.indexOf('\n', offset))
+  if (HELM_ACTION.test(line)) return { message: UNRENDERED_TEMPLATE, offset }
+  if (/^ *\t/.test(line)) return { message: TAB_INDENTATION, offset }
+  return { message: MESSAGES[code] ?? message.replace(/(?<=\w): .*/s, ''), offset }
+}

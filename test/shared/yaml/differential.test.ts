@@ -1,0 +1,58 @@
+import { deepStrictEqual } from 'node:assert'
+import { expect, test } from 'vitest'
+import { readObjects } from '#shared/chain/input/objects.ts'
+import { parseJson } from '#shared/json.ts'
+import { readCommonYaml } from '#shared/yaml/common.ts'
+import { jsonOutline } from '#shared/yaml/json-text.ts'
+import { readUncommonYaml } from '#shared/yaml/uncommon.ts'
+import { YamlTexts } from './texts.ts'
+
+/** What the library says about shallow lines between quotes or brackets, which kubectl accepts. */
+const SHALLOW = /not indented enough|sufficiently indented/
+/** The library also refuses a comment on a line of its own before a comma. */
+const COMMENT_BEFORE_COMMA = /\n#.*\n\s*,/
+
+test('the fast parser gives the values, places and comments of the library, or gives up', () => {
+  const texts = new YamlTexts(1)
+  let compared = 0
+  for (let round = 0; round < 1200; round++) {
+    const text = texts.mutated(texts.written({ a: texts.value(2), b: texts.value(1) }))
+    const fast = readCommonYaml(text, 1000)
+    if (fast === undefined || COMMENT_BEFORE_COMMA.test(text)) continue
+    const slow = readUncommonYaml(text)
+    if ('faults' in slow && SHALLOW.test(slow.faults[0]?.message ?? '')) continue
+    deepStrictEqual({ text, ...fast }, { text, ...slow })
+    compared++
+  }
+  expect(compared).toBeGreaterThan(250)
+})
+
+test('places in JSON are those that the library finds', () => {
+  const texts = new YamlTexts(2)
+  for (let round = 0; round < 60; round++) {
+    const text = `${JSON.stringify({ a: texts.value(), b: [-1.5, null] }, null, round % 3)}\n`
+    const outline = jsonOutline(text, parseJson(text))
+    deepStrictEqual({ text, outline, comments: [] }, { text, ...readUncommonYaml(text) })
+  }
+})
+
+test('a List that is read item by item gives what it gives as a whole', () => {
+  const texts = new YamlTexts(3)
+  const item = () => ({ apiVersion: 'v1', kind: 'Pod', spec: texts.value(1) })
+  const read = (text: string) => {
+    const { objects, faults } = readObjects('f', text)
+    return faults.length > 0
+      ? undefined
+      : objects.map((each) => [each.object, each.locate?.('spec')])
+  }
+  let compared = 0
+  for (let round = 0; round < 150; round++) {
+    const text = texts.mutated(texts.written({ items: [item(), item()], kind: 'List' }))
+    const cut = read(`#\n${text}`)
+    if (cut === undefined) continue
+    // What looks like an anchor keeps a List in one piece.
+    deepStrictEqual([text, cut], [text, read(`# &a\n${text}`)])
+    compared++
+  }
+  expect(compared).toBeGreaterThan(20)
+})
