@@ -1,25 +1,34 @@
-import { stringAt } from '../../chain/fields.ts'
-import { readObjects } from '../../chain/input/objects.ts'
+import type { WrittenValue } from '../../chain/input/documents.ts'
+import { inputObjectOf } from '../../chain/input/objects.ts'
+import { eachObject, eachObjectOfKinds } from '../../chain/input/stream.ts'
 import type { InputFault } from '../../chain/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
-import type { FieldSteps, ScanRegion } from '../report.ts'
+import { directivesOf, fieldRegion } from './regions.ts'
 
-/** The objects and faults of a file. With `kinds`, only the objects of those kinds. Never throws. */
+/**
+ * The objects and faults of a file, one at a time. With `kinds`, only the objects of those kinds,
+ * which is much cheaper. Never throws.
+ */
 export function* readManifests(
-  file: ScanFile,
+  { name, text }: ScanFile,
   kinds?: ReadonlySet<string>,
 ): Iterable<ScanManifest | InputFault> {
-  const { objects, faults } = readObjects(file.name, file.text)
-  const lines = file.text.replace(/^\ufeff/, '').split(/\r\n?|\n/)
-  if (kinds === undefined) yield* faults
-  for (const input of objects) {
-    if (kinds?.has(stringAt(input.object, 'kind')) === false) continue
-    const locate = (path: FieldSteps): ScanRegion => {
-      const line = input.locate?.(path.map((step) => `[${step}]`).join('') || 'kind').line ?? 1
-      const text = lines[line - 1] ?? ''
-      const endColumn = text.replace(/:?(?: #.*)?$/, '').length + 1
-      return { file: file.name, line, column: text.search(/[^ -]|$/) + 1, endColumn }
+  let around: readonly WrittenValue[] = []
+  let shared: ScanManifest['directives'] = []
+  for (const each of kinds ? eachObjectOfKinds(name, text, kinds) : eachObject(name, text)) {
+    if ('message' in each) {
+      yield each
+      continue
     }
-    yield { object: input.object, input, locate, directives: [] }
+    // The comments of a List are read once for all its items.
+    if (each.around !== around) shared = each.around.flatMap((part) => directivesOf(name, part))
+    around = each.around
+    const own = directivesOf(name, each)
+    yield {
+      object: each.value,
+      input: inputObjectOf(name, each),
+      locate: (path) => fieldRegion(name, each, path),
+      directives: own.length === 0 ? shared : [...shared, ...own],
+    }
   }
 }

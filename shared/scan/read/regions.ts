@@ -1,0 +1,46 @@
+import type { WrittenValue } from '../../chain/input/documents.ts'
+import type { Source } from '../../policy/document/places.ts'
+import { childOf, descend, type Outline } from '../../yaml/outline.ts'
+import { endOfMatch } from '../../yaml/parts.ts'
+import type { ScanManifest } from '../input.ts'
+import type { FieldSteps, ScanRegion } from '../report.ts'
+
+const BEFORE_DIRECTIVE = /#[ \t]*(?=countersign)/y
+
+/** What `ScanManifest.locate` answers. */
+export function fieldRegion(file: string, written: WrittenValue, path: FieldSteps): ScanRegion {
+  const root = written.outline()
+  const { node } = descend(root, path)
+  const shown = node === root ? ownKind(root) : node
+  const start = shown.keyStart < 0 ? shown.start : shown.keyStart
+  const { line, column, lineEnd } = written.source.position(start)
+  const length = Math.min(endOf(shown, lineEnd), lineEnd) - start
+  return { file, line, column, endColumn: column + Math.max(length, 1) }
+}
+
+/** A kind that comes from an anchor would give two objects the same place. */
+function ownKind(root: Outline): Outline {
+  const kind = childOf(root, 'kind')
+  return kind !== undefined && kind.keyStart >= root.start ? kind : root
+}
+
+function endOf({ start, end, keyEnd, children }: Outline, lineEnd: number): number {
+  if (keyEnd >= 0) return end > start && end <= lineEnd ? end : keyEnd
+  if (end > start) return end
+  // An item of a list has no key, so its first entry stands for it.
+  const first = children?.values().next().value
+  return first === undefined ? start : endOf(first, lineEnd)
+}
+
+/** The comments that start with `countersign`. Each is placed from its `#` to its end. */
+export function directivesOf(file: string, written: WrittenValue): ScanManifest['directives'] {
+  return written.comments.flatMap((offset) => directiveAt(file, written.source, offset) ?? [])
+}
+
+function directiveAt(file: string, source: Source, offset: number) {
+  const start = endOfMatch(source.text, BEFORE_DIRECTIVE, offset)
+  if (start === undefined) return undefined
+  const { line, column, lineEnd } = source.position(offset)
+  const text = source.text.slice(start, lineEnd).trimEnd()
+  return { text, place: { file, line, column, endColumn: column + start - offset + text.length } }
+}
