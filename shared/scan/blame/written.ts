@@ -1,4 +1,13 @@
-import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
+import { parseQuantity } from '../../cel/library/quantity.ts'
+import { CelError } from '../../cel/values.ts'
+import { canonicalQuantity } from '../../chain/kinds/go/quantity.ts'
+import {
+  isJsonEqual,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  stringifyJson,
+} from '../../json.ts'
 import type { FaultyField } from '../report.ts'
 import { valueUnder } from './origin.ts'
 
@@ -25,7 +34,8 @@ export function asWritten(
   seen: JsonObject,
   written: JsonObject,
 ): readonly FaultyField[] {
-  if (fields.every((field) => writtenField(field, seen, written) === field)) return fields
+  if (seen === written || fields.every((field) => writtenField(field, seen, written) === field))
+    return fields
   const exact = new Map<string, FaultyField>()
   const parents = new Map<string, FaultyField>()
   for (const field of fields) {
@@ -68,8 +78,10 @@ function writtenField(field: FaultyField, seen: JsonObject, written: JsonObject)
 
 /** False if something replaced the written value, and so would replace a new one too. */
 function arrives(written: JsonValue, seen: Held): boolean {
-  // The API server treats a zero value as unset.
-  return !written || (seen !== undefined && isJsonEqual(written, seen))
+  // The API server drops zero values, and gives an empty string its default.
+  if (seen === undefined) return !written
+  if (written === '' || isJsonEqual(written, seen)) return true
+  return typeof seen === 'string' && isSameQuantity(written, seen)
 }
 
 /** `stringData` is merged into `data`, and wins. */
@@ -112,6 +124,11 @@ function isPartOf(written: JsonValue, seen: Held): boolean {
       ([key, value]) => !value || isPartOf(value, valueUnder(seen, key)),
     )
   }
-  // A quantity may be written as a number.
-  return seen !== undefined && (isJsonEqual(written, seen) || `${written}` === seen)
+  return seen !== undefined && arrives(written, seen)
+}
+
+/** The API server writes `0.5` back as `500m`. */
+function isSameQuantity(written: JsonValue, seen: string): boolean {
+  const text = typeof written === 'string' ? written : stringifyJson(written)
+  return !(parseQuantity(text) instanceof CelError) && canonicalQuantity(text) === seen
 }

@@ -4,11 +4,11 @@ import type { ServedResource } from '#shared/chain/catalog.ts'
 import { activationOf, type ExpressionInput } from '#shared/chain/expressions/activation.ts'
 import { builtInResources } from '#shared/chain/kinds/built-in.ts'
 import { type PolicyPrograms, programsOf } from '#shared/chain/policies/compile.ts'
-import type { JsonObject } from '#shared/json.ts'
+import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { fieldText } from '#shared/scan/names.ts'
 import type { FaultyField } from '#shared/scan/report.ts'
 
-export const MINOR = 34
+export const MINOR = 35
 const RESOURCES = builtInResources(MINOR)
 
 /** Stands for any custom resource that preserves unknown fields. */
@@ -69,4 +69,19 @@ export function holds(programs: PolicyPrograms, index: number, input: Expression
 export function faultText({ path, fix }: FaultyField): string {
   if (fix === undefined) return fieldText(path)
   return fix.type === 'set' ? `${fieldText(path)}=${fix.value}` : `-${fieldText(path)}`
+}
+
+/** A copy of a manifest with the fixes applied. */
+export function withFixes(manifest: JsonObject, fields: readonly FaultyField[]): JsonObject {
+  const copy = JSON.parse(stringifyJson(manifest))
+  for (const { path, fix } of fields.filter((each) => each.fix)) {
+    let holder = copy
+    for (const step of path.slice(0, -1)) {
+      holder[step] ??= {}
+      holder = holder[step]
+    }
+    if (fix?.type === 'set') holder[path.at(-1)!] = fix.value
+    else delete holder[path.at(-1)!]
+  }
+  return copy
 }
