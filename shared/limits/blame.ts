@@ -5,7 +5,7 @@ export const MAX_FAULTY_FIELDS = 50
 export const MAX_LOOP_FAULTS = 1000
 
 /**
- * CEL cost units for explaining one finding, a few tens of milliseconds. The explanation goes on
+ * CEL cost units, and as many steps of its own, to explain one finding. The explanation goes on
  * where the validation stopped at its first failure, so the validation's cost does not bound it.
  */
 export const MAX_BLAME_COST = 200_000

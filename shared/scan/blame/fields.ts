@@ -1,5 +1,7 @@
 import type { ServedKind } from '../../chain/catalog.ts'
+import type { ChainContext } from '../../chain/context.ts'
 import type { ExpressionInput } from '../../chain/expressions/activation.ts'
+import { authorizerHost } from '../../chain/expressions/authorizer.ts'
 import type { AdmissionExpression } from '../../chain/expressions/compile.ts'
 import type { PolicyPrograms } from '../../chain/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
@@ -10,6 +12,7 @@ import { explain } from './explain.ts'
 import { isHarmless, withFix } from './fixes.ts'
 import { type Footprint, footprintOf } from './footprint.ts'
 import { Inquiry, type InquirySetup } from './inquiry.ts'
+import { lacksKey } from './predicates.ts'
 import { PolicyTerms, READS, type Term } from './terms.ts'
 
 interface FailedValidation {
@@ -17,6 +20,8 @@ interface FailedValidation {
   /** Of the validation that is false or an error. */
   index: number
   input: ExpressionInput
+  /** Answers `authorizer`. Without it, the explanation ends at the first authorization check. */
+  context?: ChainContext
 }
 
 /** What is worked out once for a validation, when it first fails. */
@@ -35,12 +40,13 @@ const plans = new WeakMap<AdmissionExpression, BlamePlan>()
  * The fields of the request's object that make a validation fail, most relevant first. If all of
  * them have a fix, the validation holds once those are applied.
  */
-export function faultyFields({ programs, index, input }: FailedValidation): FaultyField[] {
+export function faultyFields(failed: FailedValidation): FaultyField[] {
+  const { programs, index, input } = failed
   const { object } = input.request
   const validation = programs.validations[index]
   try {
     const plan = validation && (plans.get(validation) ?? newPlan(programs, validation))
-    return plan && object ? rememberedFields(plan, input, object).slice() : []
+    return plan && object ? rememberedFields(plan, failed, object).slice() : []
   } catch (thrown) {
     // Variables can nest deeper than the stack. The finding stands without its fields.
     if (thrown instanceof RangeError) return []
@@ -74,18 +80,19 @@ function newPlan(programs: PolicyPrograms, validation: AdmissionExpression): Bla
 /** Objects that look the same to a validation share one explanation. */
 function rememberedFields(
   plan: BlamePlan,
-  input: ExpressionInput,
+  failed: FailedValidation,
   object: JsonObject,
 ): readonly FaultyField[] {
   const text = plan.footprint?.textOf(object)
-  if (text === undefined || text.length > MAX_FOOTPRINT_TEXT) return fieldsFor(plan, input, object)
+  if (text === undefined || text.length > MAX_FOOTPRINT_TEXT) return fieldsFor(plan, failed, object)
+  const { input } = failed
   const { kind } = input.matched
   const params = (plan.term.reads & READS.params && input.params) || plan
   const answers = plan.answers.get(params)
   const key = kind.gvk.kind + text
   const known = answers?.get(key)
   if (known?.kind === kind) return known.fields
-  const fields = fieldsFor(plan, input, object)
+  const fields = fieldsFor(plan, failed, object)
   if (answers && answers.size < MAX_REMEMBERED_BLAMES) answers.set(key, { kind, fields })
   else plan.answers.set(params, new Map([[key, { kind, fields }]]))
   return fields
@@ -93,25 +100,29 @@ function rememberedFields(
 
 function fieldsFor(
   { setup, term }: BlamePlan,
-  input: ExpressionInput,
+  { input, context }: FailedValidation,
   object: JsonObject,
 ): FaultyField[] {
-  const inquiry = new Inquiry(setup, input)
+  const host = context && term.reads & READS.authorizer ? authorizerHost(context) : undefined
+  const inquiry = new Inquiry(setup, input, host)
   const demands = ranked(inquiry.explain(term, true)?.demands ?? [])
+  // If a key is missing, say in the params, a field that is set may be right as it is.
+  const overwrites = demands.some(({ field, fix }) => fix && field.value !== undefined)
+  const isSure = !(overwrites && lacksKey(inquiry.evaluate(term))) && !inquiry.isExhausted
   const fields: FaultyField[] = []
   let fixed = object
   for (const { field, fix } of demands) {
     const { path, value } = field
     // A list that is cut short must not look as if its fixes were all that it takes.
     const isCut = fields.length === MAX_FAULTY_FIELDS - 1 && demands.length > MAX_FAULTY_FIELDS
-    const isOffered = fix && !isCut && !inquiry.isExhausted && isHarmless(object, path, value, fix)
+    const isOffered = fix && isSure && !isCut && isHarmless(object, path, value, fix)
     const next = isOffered && withFix(input.matched.kind, fixed, path, fix)
     fields.push(next ? { path, fix } : { path })
     fixed = next || fixed
     if (isCut) break
   }
   if (fixed === object) return fields
-  const after = new Inquiry(setup, { ...input, request: { ...input.request, object: fixed } })
+  const after = new Inquiry(setup, { ...input, request: { ...input.request, object: fixed } }, host)
   return doFixesWork(after, term, fields) ? fields : fields.map(({ path }) => ({ path }))
 }
 

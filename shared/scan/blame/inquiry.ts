@@ -1,9 +1,11 @@
 import type { Program } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
+import type { Budget, Host } from '../../cel/types.ts'
 import { CelError, type CelResult, isMap, mapEntries } from '../../cel/values.ts'
 import { activationOf, type ExpressionInput } from '../../chain/expressions/activation.ts'
 import { plannerOf } from '../../chain/expressions/compile.ts'
 import { MAX_BLAME_COST } from '../../limits/blame.ts'
+import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import {
   type Blame,
   derivedFrom,
@@ -31,26 +33,32 @@ export class Inquiry {
   readonly origins = new Map<string | Term, ValueOrigin>()
   readonly #setup: InquirySetup
   readonly #activation: Record<string, unknown>
-  readonly #options = { budget: { limit: MAX_BLAME_COST, spent: 0 } }
+  readonly #options: { budget: Budget; host?: Host }
   readonly #quotable: number
+  #steps = 0
 
-  constructor(setup: InquirySetup, input: ExpressionInput) {
+  constructor(setup: InquirySetup, input: ExpressionInput, authorizer: Host | undefined) {
+    // A single authorization check costs more than the usual budget.
+    this.#options = authorizer
+      ? { budget: { limit: CEL_POLICY_COST, spent: 0 }, host: authorizer }
+      : { budget: { limit: MAX_BLAME_COST, spent: 0 } }
     this.#setup = setup
     this.root = new TracedField(input.request.object)
     this.#quotable = input.params?.kind === 'Secret' ? 0 : READS.params
-    this.#activation = activationOf(input, false)
+    this.#activation = activationOf(input, authorizer !== undefined)
     if (setup.variables.length > 0) {
       this.#activation.variables = new Variables(setup.variables, this.#activation)
     }
   }
 
   get isExhausted(): boolean {
-    return this.#options.budget.spent > MAX_BLAME_COST
+    const { spent, limit } = this.#options.budget
+    return spent > limit || this.#steps > MAX_BLAME_COST
   }
 
   /** Counts work besides evaluation. False once the budget is spent. */
   spend(cost: number): boolean {
-    this.#options.budget.spent += cost
+    this.#steps += cost
     return !this.isExhausted
   }
 

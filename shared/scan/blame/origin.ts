@@ -73,10 +73,19 @@ export interface TracedItem {
   exclusion: Blame | undefined
 }
 
+interface TracedList {
+  type: 'list'
+  items: readonly TracedItem[]
+  /** The object's lists that it was made from. */
+  sources: readonly TracedField[]
+  /** Those of its items. Remembered, as nested lists can hold one list exponentially often. */
+  fields?: readonly TracedField[]
+}
+
 /** Where a value comes from: a field as it is, a list made of others, or some function of fields. */
 export type ValueOrigin =
   | TracedField
-  | { type: 'list'; items: readonly TracedItem[]; sources: readonly TracedField[] }
+  | TracedList
   | { type: 'derived'; fields: readonly TracedField[] }
 
 export function derivedFrom(fields: readonly TracedField[]): ValueOrigin {
@@ -89,8 +98,8 @@ export const NO_ORIGIN = derivedFrom([])
 export function fieldsOf(origin: ValueOrigin): readonly TracedField[] {
   if (origin.type === 'field') return origin.parent ? [origin] : []
   if (origin.type === 'derived') return origin.fields
-  const fields = fieldsOfAll(origin.items.map((item) => item.origin))
-  return fields.length > 0 ? fields : sourcesOf(origin)
+  origin.fields ??= fieldsOfAll(origin.items.map((item) => item.origin))
+  return origin.fields.length > 0 ? origin.fields : sourcesOf(origin)
 }
 
 export function fieldsOfAll(origins: readonly ValueOrigin[]): readonly TracedField[] {

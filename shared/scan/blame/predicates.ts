@@ -52,8 +52,11 @@ export function blameTest(inquiry: Inquiry, term: Term, wanted: boolean, result:
 /** Blames every field that went into a result, but for a missing key only those that are missing. */
 export function blameValue(origin: ValueOrigin, isPositive: boolean, result: CelResult): Blame {
   const fields = fieldsOf(origin)
-  const lacksKey = result instanceof CelError && result.message.includes('no such key')
-  return blameOn(lacksKey ? fields.filter(isUnset) : fields, isPositive ? 'meet' : 'avoid')
+  return blameOn(lacksKey(result) ? fields.filter(isUnset) : fields, isPositive ? 'meet' : 'avoid')
+}
+
+export function lacksKey(result: CelResult): boolean {
+  return result instanceof CelError && result.message.includes('no such key')
 }
 
 /** Blames items for being in a computed list. */

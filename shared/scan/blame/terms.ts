@@ -7,7 +7,7 @@ import type { AdmissionExpression } from '../../chain/expressions/compile.ts'
 import type { PolicyVariables } from '../../chain/expressions/evaluate.ts'
 
 /** What a term depends on besides literals and the object's kind, as bits. */
-export const READS = { fields: 1, params: 2, request: 4 } as const
+export const READS = { fields: 1, params: 2, request: 4, authorizer: 8 } as const
 
 /** A subexpression that can be evaluated on its own. */
 export interface Term {
@@ -156,6 +156,8 @@ function identTerm(node: IdentNode, scope: Scope): Term {
   node.name = local?.name ?? node.name.replace(/^\./, '')
   if (local) return termOf(node, { type: 'local', name: local.name }, [], local.reads)
   if (node.name === 'object') return termOf(node, { type: 'object' }, [], READS.fields)
+  if (node.name.startsWith('authorizer'))
+    return termOf(node, OTHER, [], READS.request | READS.authorizer)
   return termOf(node, OTHER, [], node.name === 'params' ? READS.params : READS.request)
 }
 

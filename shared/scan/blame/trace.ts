@@ -18,7 +18,7 @@ import { type LoopForm, READS, type Term, type TermForm } from './terms.ts'
 
 /** Where in the object the value of a term comes from, or would if the field were set. */
 export function originOf(inquiry: Inquiry, term: Term): ValueOrigin {
-  if ((term.reads & READS.fields) === 0) return NO_ORIGIN
+  if ((term.reads & READS.fields) === 0 || !inquiry.spend(1)) return NO_ORIGIN
   const { form } = term
   switch (form.type) {
     case 'select':
