@@ -119,7 +119,11 @@ export class PolicyJudge {
     const isValidation = validation?.name === name
     finding.checkPlace = places(isValidation ? validation.path : `spec.${name}`)
     if (isValidation && object !== null)
-      finding.fields = asWritten(faultyFields({ programs, index, input }), object, this.#written)
+      finding.fields = asWritten(
+        faultyFields({ programs, index, input, context: this.#context }),
+        object,
+        this.#written,
+      )
     return finding
   }
 }
