@@ -1,0 +1,162 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type PolicyPrograms, programsOf } from '#shared/chain/policies/compile.ts'
+import { type JsonObject, parseJson } from '#shared/json.ts'
+import { faultyFields } from '#shared/scan/blame/fields.ts'
+import { asWritten } from '#shared/scan/blame/written.ts'
+import { fieldText } from '#shared/scan/names.ts'
+import {
+  creationOf,
+  faultText,
+  holds,
+  MINOR,
+  programsFor,
+  withFixes,
+} from '#test/shared/scan/blame/blamed.ts'
+import { type SuiteResult, Tally } from './cel.ts'
+import type { Recorded } from './chain-play.ts'
+import { FIELD_DEVIATIONS } from './scan-fields-deviations.ts'
+
+type Outcome = [id: string, expected: string[], got: string[]]
+
+/** Kubescape's plans come without an object. This one fails them all. */
+const FAULTY_POD = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'web', namespace: 'shop' },
+  spec: {
+    hostNetwork: true,
+    hostPID: true,
+    hostIPC: true,
+    containers: [{ name: 'bad', ports: [{ hostPort: 80 }] }],
+    initContainers: [],
+  },
+}
+
+/** The fields at fault and their fixes, against Kubescape's remediation paths. */
+export async function runScanFields(casesDir: string): Promise<SuiteResult> {
+  const read = (file: string): Recorded =>
+    parseJson(readFileSync(join(casesDir, 'vap', file), 'utf8'))
+  const [library, unit] = [read('library.json'), read('unit.json')]
+  const outcomes: Outcome[] = [
+    ...library.cases.map((each: Recorded) => libraryCase(each, library)),
+    ...unit.pathPlan.map(planCase),
+    ...unit.pathResolve.map((each: Recorded) => resolveCase(each, library)),
+    ...unit.resolveDirectGroups.flatMap(groupCases),
+    ...unit.remediation.map(mergeCase),
+  ]
+  const textOf = (fields: string[]) => fields.toSorted().join(' ')
+  // A deviation covers one answer, not whatever else the case may come to give.
+  const known = outcomes.flatMap(([id, expected, got]): [string, string][] => {
+    const [answer, reason = ''] = FIELD_DEVIATIONS[id] ?? []
+    return reason && [answer, textOf(expected)].includes(textOf(got)) ? [[id, reason]] : []
+  })
+  const tally = new Tally(new Map(known))
+  for (const [id, expected, got] of outcomes) tally.record(id, textOf(expected), textOf(got))
+  return tally.result()
+}
+
+/**
+ * Kubescape names all that a check reads, failing or not. So our fields must lie within its paths,
+ * reach each list item that it names, and have each of its fixes that changes something.
+ */
+function libraryCase({ id, object, policy, params, paths }: Recorded, library: Recorded): Outcome {
+  const programs = programsOf(library.policies[policy], MINOR)
+  const creation = (manifest: JsonObject) => creationOf(manifest, library.params[params])
+  const input = creation(object)
+  const faults: string[] = []
+  const fields = programs.validations.flatMap((_, index) => {
+    const own = asWritten(faultyFields({ programs, index, input }), input.request.object!, object)
+    if (own.length > 0 && holds(programs, index, input)) faults.push('blames-a-pass')
+    const isFixed = own.length > 0 && own.every(({ fix }) => fix)
+    if (isFixed && !holds(programs, index, creation(withFixes(object, own))))
+      faults.push('fails-after-fix')
+    return own
+  })
+  const { fix = [], review = [] } = paths ?? {}
+  const theirs: string[] = [...fix.map(({ path }: Recorded) => path), ...review]
+  const ours = fields.map(({ path }) => fieldText(path))
+  if (theirs.length === 0) return [id, [], faults]
+  if (ours.length === 0) faults.push('no-field')
+  faults.push(...ours.filter((path) => !theirs.some((each) => isWithin(path, each))))
+  for (const item of theirs.flatMap((path) => /^.*\]/.exec(path) ?? [])) {
+    if (!ours.some((path) => isWithin(path, item))) faults.push(`misses:${item}`)
+  }
+  for (const hint of fix) {
+    const value = hint.path
+      .split(/[.[\]]+/)
+      .reduce((at: Recorded, key: string) => at?.[key], object)
+    const isGiven = fields.map(faultText).includes(hintText(hint))
+    if (!isGiven && `${value}` !== hint.value) faults.push(`misses:${hintText(hint)}`)
+  }
+  return [id, [], faults]
+}
+
+function isWithin(path: string, parent: string): boolean {
+  return path === parent || path.startsWith(`${parent}.`) || path.startsWith(`${parent}[`)
+}
+
+function hintText({ path, value }: Recorded): string {
+  return value ? `${path}=${value}` : path
+}
+
+/** The unit cases' objects are not valid for their kinds, so they are taken as they are. */
+function rawFields(programs: PolicyPrograms, object: JsonObject): string[] {
+  const blank = creationOf({}, { settings: { minReplicas: 2 } })
+  const input = { ...blank, request: { ...blank.request, object } }
+  return programs.validations
+    .flatMap((_, index) => faultyFields({ programs, index, input }))
+    .map(faultText)
+}
+
+function planCase({
+  id,
+  expr,
+  variables,
+  direct = [],
+  fields = [],
+  groups = [],
+}: Recorded): Outcome {
+  const expected = [
+    ...[...direct, ...groups.map(([forPods]: Recorded) => forPods)].map(hintText),
+    ...fields.map((hint: Recorded) => `spec.containers[0].${hintText(hint)}`),
+  ]
+  return [id, expected, rawFields(programsFor(expr, variables), FAULTY_POD)]
+}
+
+function resolveCase(
+  { id, expr, variables, policyControl, object, hints }: Recorded,
+  library: Recorded,
+): Outcome {
+  const policy = Object.values<Recorded>(library.policies).find(
+    ({ metadata }) => metadata.labels?.controlId === policyControl,
+  )
+  const programs = expr ? programsFor(expr, variables) : programsOf(policy, MINOR)
+  return [id, hints.map(hintText), rawFields(programs, object)]
+}
+
+/** A group stands for an expression that chooses among its arms by kind. */
+function groupCases({ cases, bases, object, selected }: Recorded): Outcome[] {
+  const pathsOf = (choice: string, manifest: JsonObject) =>
+    rawFields(programsFor(`has((${choice}).hostNetwork)`), manifest)
+  if (cases === undefined) {
+    const choice = `object.kind == 'Pod' ? object.${bases[0]} : object.${bases[1]}`
+    return [['group-without-base', selected, pathsOf(choice, { ...object, kind: 'Pod' })]]
+  }
+  const choice = `object.kind == 'Pod' ? object.spec
+    : object.kind == 'CronJob' ? object.spec.jobTemplate.spec.template.spec : object.spec.template.spec`
+  return cases.map((each: Recorded) => [
+    `group-${each.kind}`,
+    [each.selected],
+    pathsOf(choice, each.object),
+  ])
+}
+
+/** Each hint becomes a conjunct that gives it. */
+function mergeCase({ hints, fixPaths, reviewPaths }: Recorded, index: number): Outcome {
+  const terms = hints.map(({ path, value }: Recorded) =>
+    value ? `object.${path} == ${value}` : `has(object.${path})`,
+  )
+  const got = rawFields(programsFor(terms.join(' && ')), { spec: { containers: [{}] } })
+  return [`merge-${index}`, [...fixPaths.map(hintText), ...reviewPaths], got]
+}
