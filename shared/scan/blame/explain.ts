@@ -2,7 +2,7 @@ import { CelError } from '../../cel/values.ts'
 import { MAX_LOOP_FAULTS } from '../../limits/blame.ts'
 import { oneOf } from './alternatives.ts'
 import { allOf, BLOCKED, blameOn, undecided } from './demands.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { FieldInquiry } from './inquiry.ts'
 import { type Blame, sourcesOf } from './origin.ts'
 import { blameItems, blameTest, blameValue } from './predicates.ts'
 import { type LoopForm, READS, type Term, type TermForm } from './terms.ts'
@@ -12,7 +12,7 @@ import { collected, originOf } from './trace.ts'
  * What keeps a condition from having the wanted value; undefined if it has it. Unlike evaluation it
  * goes on after the first failure, so `has(a.b) && a.b == 1` also says what a missing field must be.
  */
-export function explain(inquiry: Inquiry, term: Term, wanted: boolean): Blame | undefined {
+export function explain(inquiry: FieldInquiry, term: Term, wanted: boolean): Blame | undefined {
   if ((term.reads & READS.fields) === 0)
     return inquiry.evaluate(term) === wanted ? undefined : BLOCKED
   const { form } = term
@@ -40,7 +40,7 @@ export function explain(inquiry: Inquiry, term: Term, wanted: boolean): Blame | 
 }
 
 function connective(
-  inquiry: Inquiry,
+  inquiry: FieldInquiry,
   terms: readonly Term[],
   wanted: boolean,
   needsAll: boolean,
@@ -57,7 +57,7 @@ function connective(
 
 /** The condition is at fault only if nothing can be done within the branch that it chose. */
 function choice(
-  inquiry: Inquiry,
+  inquiry: FieldInquiry,
   form: Extract<TermForm, { type: 'choice' }>,
   wanted: boolean,
 ): Blame | undefined {
@@ -74,7 +74,7 @@ function choice(
 }
 
 function quantifier(
-  inquiry: Inquiry,
+  inquiry: FieldInquiry,
   loop: LoopForm,
   wanted: boolean,
   needsAll: boolean,
@@ -106,7 +106,7 @@ function quantifier(
   return blames.length > 0 ? undecided(allOf(blames)) : blameOn(lacking, 'meet')
 }
 
-function exactlyOne(inquiry: Inquiry, loop: LoopForm): Blame | undefined {
+function exactlyOne(inquiry: FieldInquiry, loop: LoopForm): Blame | undefined {
   const matches = collected(inquiry, loop)
   if (matches.type !== 'list') return blameOn(sourcesOf(matches), 'meet')
   if (matches.items.length === 0) return quantifier(inquiry, loop, true, false)

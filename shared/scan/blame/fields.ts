@@ -11,7 +11,7 @@ import { ranked } from './demands.ts'
 import { explain } from './explain.ts'
 import { isHarmless, withFix } from './fixes.ts'
 import { type Footprint, footprintOf } from './footprint.ts'
-import { Inquiry, type InquirySetup } from './inquiry.ts'
+import { FieldInquiry, type InquirySetup } from './inquiry.ts'
 import { lacksKey } from './predicates.ts'
 import { PolicyTerms, READS, type Term } from './terms.ts'
 
@@ -104,7 +104,7 @@ function fieldsFor(
   object: JsonObject,
 ): FaultyField[] {
   const host = context && term.reads & READS.authorizer ? authorizerHost(context) : undefined
-  const inquiry = new Inquiry(setup, input, host)
+  const inquiry = new FieldInquiry(setup, input, host)
   const demands = ranked(inquiry.explain(term, true)?.demands ?? [])
   // If a key is missing, say in the params, a field that is set may be right as it is.
   const overwrites = demands.some(({ field, fix }) => fix && field.value !== undefined)
@@ -122,12 +122,16 @@ function fieldsFor(
     if (isCut) break
   }
   if (fixed === object) return fields
-  const after = new Inquiry(setup, { ...input, request: { ...input.request, object: fixed } }, host)
+  const after = new FieldInquiry(
+    setup,
+    { ...input, request: { ...input.request, object: fixed } },
+    host,
+  )
   return doFixesWork(after, term, fields) ? fields : fields.map(({ path }) => ({ path }))
 }
 
 /** True if the validation now holds, or fails only over fields that were not fixed. */
-function doFixesWork(after: Inquiry, term: Term, fields: readonly FaultyField[]): boolean {
+function doFixesWork(after: FieldInquiry, term: Term, fields: readonly FaultyField[]): boolean {
   if (fields.every(({ fix }) => fix)) return after.evaluate(term) === true
   const left = after.explain(term, true)?.demands ?? []
   const fixed = fields

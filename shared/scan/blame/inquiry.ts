@@ -21,13 +21,13 @@ export interface InquirySetup {
   minor: number
   variables: readonly NamedProgram[]
   /** Handed in because conditions and values contain each other. */
-  explain(inquiry: Inquiry, term: Term, wanted: boolean): Blame | undefined
+  explain(inquiry: FieldInquiry, term: Term, wanted: boolean): Blame | undefined
 }
 
 const EXHAUSTED = new CelError('the explanation is too costly')
 
 /** Evaluates the terms of a validation on one object, within one budget. */
-export class Inquiry {
+export class FieldInquiry {
   readonly root: TracedField
   /** Of loop variables by their name, and of the policy's variables by their term. */
   readonly origins = new Map<string | Term, ValueOrigin>()

@@ -2,7 +2,7 @@ import { BINARY } from '../../cel/run/call.ts'
 import { equals } from '../../cel/run/equality.ts'
 import { CelError, type CelResult, isMap, Optional } from '../../cel/values.ts'
 import { allOf, BLOCKED, blameOn, undecided } from './demands.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { FieldInquiry } from './inquiry.ts'
 import {
   type Blame,
   fieldsOf,
@@ -24,7 +24,12 @@ const MAPS = new Set<unknown>(
 )
 
 /** Blames a condition that is not made of others, and whose `result` is not the wanted one. */
-export function blameTest(inquiry: Inquiry, term: Term, wanted: boolean, result: CelResult): Blame {
+export function blameTest(
+  inquiry: FieldInquiry,
+  term: Term,
+  wanted: boolean,
+  result: CelResult,
+): Blame {
   const { form } = term
   switch (form.type) {
     case 'has':
@@ -83,7 +88,7 @@ function assignment(origin: ValueOrigin, value: CelResult | undefined): Blame | 
 }
 
 function comparison(
-  inquiry: Inquiry,
+  inquiry: FieldInquiry,
   { operator, left, right }: Comparison,
   wanted: boolean,
 ): Blame | undefined {
@@ -130,7 +135,7 @@ function count(
 }
 
 function membership(
-  inquiry: Inquiry,
+  inquiry: FieldInquiry,
   member: Term,
   holder: Term,
   wanted: boolean,

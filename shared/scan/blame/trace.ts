@@ -1,6 +1,6 @@
 import { CelError, type CelResult, Optional } from '../../cel/values.ts'
 import { oneOf } from './alternatives.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { FieldInquiry } from './inquiry.ts'
 import {
   type Blame,
   derivedFrom,
@@ -17,7 +17,7 @@ import {
 import { type LoopForm, READS, type Term, type TermForm } from './terms.ts'
 
 /** Where in the object the value of a term comes from, or would if the field were set. */
-export function originOf(inquiry: Inquiry, term: Term): ValueOrigin {
+export function originOf(inquiry: FieldInquiry, term: Term): ValueOrigin {
   if ((term.reads & READS.fields) === 0 || !inquiry.spend(1)) return NO_ORIGIN
   const { form } = term
   switch (form.type) {
@@ -86,7 +86,7 @@ export function originOf(inquiry: Inquiry, term: Term): ValueOrigin {
 }
 
 /** Some function of the term's operands. */
-export function computed(inquiry: Inquiry, { operands }: Term): ValueOrigin {
+export function computed(inquiry: FieldInquiry, { operands }: Term): ValueOrigin {
   return derivedFrom(fieldsOfAll(operands.map((each) => originOf(inquiry, each))))
 }
 
@@ -98,7 +98,7 @@ function itemOf(origin: ValueOrigin, exclusion?: Blame): TracedItem {
   return { origin, exclusion }
 }
 
-function chosen(inquiry: Inquiry, form: Extract<TermForm, { type: 'choice' }>): ValueOrigin {
+function chosen(inquiry: FieldInquiry, form: Extract<TermForm, { type: 'choice' }>): ValueOrigin {
   const { condition, ifTrue, ifFalse } = form
   const value = inquiry.evaluate(condition)
   if (typeof value !== 'boolean') return originOf(inquiry, condition)
@@ -125,7 +125,7 @@ function defaulted(unset: ValueOrigin, fallback: ValueOrigin): ValueOrigin {
 }
 
 /** Lists, one after the other. Strings and numbers only pass on their fields. */
-function joined(inquiry: Inquiry, parts: readonly [CelResult, ValueOrigin][]): ValueOrigin {
+function joined(inquiry: FieldInquiry, parts: readonly [CelResult, ValueOrigin][]): ValueOrigin {
   const items: TracedItem[] = []
   const sources: TracedField[] = []
   for (const [list, origin] of parts) {
@@ -145,7 +145,7 @@ function exclusionAt(list: ValueOrigin, key: CelResult): Blame | undefined {
 }
 
 /** The items that a loop's predicate selects, or else the fields on which the loop ends in an error. */
-export function collected(inquiry: Inquiry, loop: LoopForm): ValueOrigin {
+export function collected(inquiry: FieldInquiry, loop: LoopForm): ValueOrigin {
   const { predicate, element } = loop
   const range = inquiry.evaluate(loop.range)
   const origin = originOf(inquiry, loop.range)
