@@ -5,6 +5,7 @@ import type { DiskWatch } from '../common/watch.ts'
 import { minorOf } from '../webhooks/version.ts'
 import type { OpenedImages } from './images/types.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
+import { libraryPaths } from './library/source.ts'
 import { SourceGatherer } from './sources/gather.ts'
 import { diskPath, isStream, statIfThere } from './sources/paths.ts'
 
@@ -23,7 +24,7 @@ export async function readScanInput(
     baseline = [],
     registry = [],
   } = flags
-  const used = [project.paths, library, registry].flat()
+  const used = [project.paths, libraryPaths(library), registry].flat()
   const reserved = used.concat(baseline)
   for (const each of reserved) watch?.tree(each, (name) => MANIFEST_NAME.test(name))
   // The shell may have redirected the report into the folder that is scanned.

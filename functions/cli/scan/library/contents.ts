@@ -8,7 +8,7 @@ export const TOO_LARGE = `a library has at most ${MAX_LIBRARY_BYTES / MIB} MiB`
 
 /** True for a path within a folder or an archive that may hold policies. */
 export function isLibraryFile(name: string): boolean {
-  return /\.(ya?ml|json)$/i.test(name) && !/(^|[\\/])(\.[^\\/.]|kustomization\.\w+$)/.test(name)
+  return /\.(ya?ml|json)$/i.test(name) && !/(^|[\\/])\.[^\\/.]/.test(name)
 }
 
 /** Throws `CONFIG_INVALID` if the bytes are not text. */

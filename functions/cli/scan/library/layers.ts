@@ -73,6 +73,6 @@ function single({ mediaType, annotations = {} }: Descriptor, bytes: Uint8Array, 
   const name =
     annotations[TITLE]?.replace(/\.gz$/, '') ??
     `${annotations[KYVERNO_NAME] ?? `layer-${index + 1}`}.yaml`
-  const isDeclared = mediaType.endsWith('yaml') && !/\.ya?ml$/.test(name)
+  const isDeclared = mediaType.endsWith('yaml')
   return isLibraryFile(name) || isDeclared ? [{ name, bytes }] : []
 }

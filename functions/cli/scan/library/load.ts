@@ -1,3 +1,4 @@
+import path from 'node:path'
 import { fileReason } from '#functions/disk/file-reason.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
@@ -5,6 +6,7 @@ import type { ScanNotice } from '#shared/scan/report.ts'
 import { badInput } from '../../common/faults.ts'
 import type { Io } from '../../common/io.ts'
 import type { ScanImageOptions } from '../images/types.ts'
+import { isToolFile } from '../sources/known.ts'
 import { localLibrary } from './local.ts'
 import { librarySource } from './source.ts'
 
@@ -19,10 +21,11 @@ export async function loadLibraries(
   const libraries: ScanFile[][] = []
   const notices: ScanNotice[] = []
   for (const reference of new Set(references)) {
-    const files = await filesOf(io, reference, options).catch((thrown: unknown) => {
+    const found = await filesOf(io, reference, options).catch((thrown: unknown) => {
       const reason = thrown instanceof AdmissionError ? thrown.message : fileReason(thrown)
       throw badInput(`--library ${reference}: ${reason}`)
     })
+    const files = found.filter(({ name, text }) => !isToolFile(path.basename(name), text))
     if (files.every(({ text }) => text.trim() === ''))
       throw badInput(`--library ${reference}: it holds no YAML or JSON`)
     libraries.push(files)

@@ -21,6 +21,11 @@ export function librarySource(text: string): LibrarySource {
   return { kind: 'path', path, digest }
 }
 
+/** The files and folders among the arguments, without their digests. */
+export function libraryPaths(texts: readonly string[]): string[] {
+  return texts.map(librarySource).flatMap((each) => (each.kind === 'path' ? [each.path] : []))
+}
+
 /** False for a reference that would default to Docker Hub. */
 export function namesRegistry(reference: string): boolean {
   return HOST.test(reference)
