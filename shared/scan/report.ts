@@ -29,6 +29,7 @@ export interface FaultyField {
 export interface PlacedField extends FaultyField {
   /** The field, or its nearest parent that the file has. */
   place: ScanRegion
+  isAbsent?: true | undefined
 }
 
 /** Why a finding does not count. A cluster knows nothing of waivers. */

@@ -2,6 +2,7 @@ import { nameOf, stringAt } from '../../chain/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ScanManifest } from '../input.ts'
 import type { ScanFinding, ScannedObject } from '../report.ts'
+import { isAbsent } from './absent.ts'
 import { secretMask } from './secret.ts'
 import type { FollowedFinding } from './verdicts.ts'
 
@@ -34,6 +35,7 @@ export function placeFindings(
       path,
       fix,
       place: manifest.locate(path),
+      isAbsent: isAbsent(object, path) || undefined,
     }))
     const place = fields[0]?.place ?? manifest.locate([])
     return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }

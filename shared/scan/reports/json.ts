@@ -41,11 +41,6 @@ function* objectsOf({ objects }: ScanReport): Generator<object> {
 }
 
 function withFieldTexts(finding: ScanFinding): object {
-  const fields = finding.fields.map(({ path, place, fix }) => ({
-    field: fieldText(path),
-    path,
-    place,
-    fix,
-  }))
+  const fields = finding.fields.map((each) => ({ field: fieldText(each.path), ...each }))
   return { ...finding, fields }
 }

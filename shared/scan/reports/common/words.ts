@@ -1,6 +1,6 @@
 import type { InputFault, InputPlace } from '../../../chain/source.ts'
 import { fieldText, objectText } from '../../names.ts'
-import type { FaultyField, FindingWaiver, ScanFinding, ScanReport } from '../../report.ts'
+import type { FindingWaiver, PlacedField, ScanFinding, ScanReport } from '../../report.ts'
 import { firstFew, type ObjectFinding } from './groups.ts'
 
 // Nothing here is escaped: each format does that in its own way.
@@ -33,9 +33,9 @@ export function checkText({ check, via, binding, param, policy }: ScanFinding): 
 }
 
 /** `field: spec.replicas`, or `fix: set spec.replicas to 2`. */
-export function adviceText({ path, fix }: FaultyField): string {
+export function adviceText({ path, fix, isAbsent }: PlacedField): string {
   const field = fieldText(path) || 'the whole object'
-  if (fix === undefined) return `field: ${field}`
+  if (fix === undefined) return `field: ${field}${isAbsent ? ' (not set)' : ''}`
   return fix.type === 'remove'
     ? `fix: remove ${field}`
     : `fix: set ${field} to ${JSON.stringify(fix.value)}`
