@@ -79,15 +79,17 @@ function tallyOf({ objects }: ScanReport): Pick<ScanSummary, 'findings' | 'cause
   return { findings, causes: [...causes.values()].sort((a, b) => b.findings - a.findings) }
 }
 
-function outcomeOf({ exitCode, counts }: ScanReport): ScanOutcome {
+function outcomeOf({ exitCode, policies }: ScanReport): ScanOutcome {
   if (exitCode !== 0) return exitCode === 1 ? 'failed' : 'incomplete'
-  return counts.pass + counts.warn + counts.waived > 0 ? 'passed' : 'nothing-judged'
+  const isJudged = policies.some(
+    ({ name, counts }) => name !== API_SERVER && counts.pass + counts.warn + counts.waived > 0,
+  )
+  return isJudged ? 'passed' : 'nothing-judged'
 }
 
 /** Everything that counts, in the order in which it decides the exit code. */
 function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTally): string {
   const { counts, unlisted, faults, notices, failsOnWarnings } = report
-  if (outcome === 'nothing-judged') return 'no policy applies to any object'
   const some = (number: number, noun: string, tail = '') =>
     number > 0 && counted(number, noun) + tail
   // An unlisted object leaves only its verdicts, and each stands for one finding or more.
@@ -96,6 +98,7 @@ function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTal
     return text && unlisted > 0 ? `at least ${text}` : text
   }
   const parts = [
+    outcome === 'nothing-judged' && 'no policy applies to any object',
     outcome === 'passed' &&
       (counts.waived + findings.waived > 0 ? 'no failure that counts' : 'no failures'),
     some(faults.length, 'input error'),

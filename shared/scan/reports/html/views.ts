@@ -1,7 +1,7 @@
 import { numberText } from '../../../chain/display/numbers.ts'
 import { html, listOf, type Markup } from '../../../chain/display/page/html.ts'
 import type { InputFault } from '../../../chain/source.ts'
-import type { ScanReport, VerdictCounts } from '../../report.ts'
+import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
 import { printable } from '../common/escape.ts'
 import { findingsOf, groupsOf, type NonEmpty } from '../common/groups.ts'
 import { plainNotices, problemsOf } from '../common/problems.ts'
@@ -43,6 +43,7 @@ export const TEMPLATES = html`<template id="group"><details class="card"><summar
 /** The part of the page that needs no script, which some CI systems block. */
 export function mainView(report: ScanReport, summary: ScanSummary): Markup {
   const titleOf = policyTitles(report)
+  const policies = report.policies.filter(({ name }) => name !== API_SERVER)
   const found = findingsOf(report)
   const plain = listOf('lines', found, (each) => printable(findingLine(each, titleOf)))
   return html`<main class="report">
@@ -52,7 +53,7 @@ export function mainView(report: ScanReport, summary: ScanSummary): Markup {
     </section>
     ${remarksView('Errors', 'failed', problemsOf(report))}
     ${remarksView('Notices', 'skipped', plainNotices(report))}
-    ${card('Policies', 'skipped', report.policies.length, listOf('lines', report.policies, policyView))}
+    ${card('Policies', 'skipped', policies.length, listOf('lines', policies, policyView))}
     <div id="plain">${card('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain)}</div>
     ${filtersView(found.length > 0 ? ['fail', 'unknown', 'warn'] : ['waived', 'pass'])}
     <div id="groups"></div>
