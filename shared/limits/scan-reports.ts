@@ -27,3 +27,6 @@ export const MAX_RELATED_LOCATIONS = 100
 
 /** Groups or findings that the HTML page draws at a time: keeps typing in its search smooth. */
 export const PAGE_BATCH_ITEMS = 50
+
+/** Remembered texts under one key: messages that name their object never come again. */
+export const MAX_MEMO_BRANCHES = 1000

@@ -22,10 +22,11 @@ export interface SourceExcerpt {
 }
 
 const HIDDEN = '<hidden>'
-const ONLY_KEYS = /^[\s{[-]*("?\w[\w./-]*"?:[\s{[]+)*$/
-const ONLY_PUNCTUATION = /^[\s:,{}[\]|>+-]*/
+const ONLY_KEYS = /^[ \t{[-]*("?\w[\w./-]*"?:[ \t{[]+)*$/
+const ONLY_PUNCTUATION = /^[ \t:,{}[\]|>+-]*/
 const KEY = /^(?:"([^"]*)"\s*:\s*|'([^']*)'\s*:\s*|([\w./-]+)\s*:(?:\s+|$))/
-const PARENT = /^\s*(?:(?:- +)?"?\w[\w./-]*"?:(?: *[{[])?|- +name: ["']?[\w.-]+["']?)(?=\s*$|\s+#)/
+const PARENT =
+  /^[ \t]*(?:(?:- +)?"?\w[\w./-]*"?:(?: *[{[])?|- +name: ["']?[\w.-]+["']?)(?=\s*$|\s+#)/
 
 /** Cuts excerpts from files. It keeps the lines of one file, so it is best asked file by file. */
 export class Excerpts {
@@ -81,6 +82,7 @@ function masked(region: string, object: ScannedObject, findings: readonly ScanFi
 }
 
 function punctuationOf(rest: string): string {
+  if (rest === '' || rest === ':') return rest
   const kept = ONLY_PUNCTUATION.exec(rest)?.[0] ?? ''
   const isCut = kept.length < rest.length && rest[kept.length] !== '#'
   return spaced(kept.trimEnd()) + (isCut ? ' …' : '')
@@ -105,12 +107,12 @@ function parentsOf(lines: readonly string[], line: number): SourceExcerpt['paren
 
 /** A list may be indented no further than its key, so a dash counts as half a step. */
 function depthOf(text: string): number {
-  const indent = text.search(/\S/)
-  if (indent < 0 || text[indent] === '#') return Number.POSITIVE_INFINITY
-  return text.startsWith('- ', indent) ? indent + 0.5 : indent
+  const indent = text.length - text.trimStart().length
+  if (indent === text.length || text[indent] === '#') return Number.POSITIVE_INFINITY
+  return text[indent] === '-' ? indent + 0.5 : indent
 }
 
 /** With tabs, the marks would not line up. */
 function spaced(text: string): string {
-  return text.replace(/[^\S ]/g, '  ')
+  return text.includes('\t') ? text.replaceAll('\t', '  ') : text
 }

@@ -37,9 +37,17 @@ export function findingsOf(
 
 /** The findings of one object that point at the same spot, from top to bottom. */
 export function byPlace(findings: readonly ScanFinding[]): NonEmpty<ScanFinding>[] {
-  return groupsOf(findings, ({ place }) => `${place.line}:${place.column}`).sort(
-    ([{ place: a }], [{ place: b }]) => a.line - b.line || a.column - b.column,
-  )
+  const groups: NonEmpty<ScanFinding>[] = []
+  for (const finding of findings.toSorted(comparePlaces)) {
+    const last = groups[groups.length - 1]
+    if (last && comparePlaces(last[0], finding) === 0) last.push(finding)
+    else groups.push([finding])
+  }
+  return groups
+}
+
+function comparePlaces(a: ScanFinding, b: ScanFinding): number {
+  return a.place.line - b.place.line || a.place.column - b.place.column
 }
 
 /** The first few items. A single one more takes no more room than saying that it was left out. */

@@ -1,6 +1,6 @@
 import { counted } from '../../../chain/display/numbers.ts'
 import type { InputFault } from '../../../chain/source.ts'
-import type { ScanFinding, ScanNotice, ScanReport } from '../../report.ts'
+import type { ScanFinding, ScanReport } from '../../report.ts'
 import { isFailing, summaryOf } from './summary.ts'
 
 /** A reason for an exit code other than 0 that is not a listed finding. */
@@ -34,6 +34,11 @@ export function problemsOf(report: ScanReport): ScanProblem[] {
 }
 
 /** The notices that are not among the problems. */
-export function plainNotices(report: ScanReport): ScanNotice[] {
-  return report.notices.filter((notice) => !isFailing(notice, report))
+export function plainNotices(report: ScanReport): InputFault[] {
+  return report.notices
+    .filter((notice) => !isFailing(notice, report))
+    .map(({ type, message, place }) => ({
+      message: type === 'assumed' ? `assumed: ${message}` : message,
+      place,
+    }))
 }

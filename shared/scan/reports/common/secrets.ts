@@ -8,7 +8,6 @@ const CREDENTIAL =
 const CREDENTIAL_KEY = /(key|pass|auth|authorization|dsn|connectionstring)$/i
 /** A URL with a login or a query, a PEM block, or a JWT. */
 const CREDENTIAL_VALUE = /:\/\/[^\s@?]{0,500}[@?]|-----BEGIN|\beyJ/
-const DATA = /^(string|binary)?data$/i
 const IDENTIFIERS: ReadonlySet<string> = new Set([
   'apiVersion',
   'kind',
@@ -16,6 +15,8 @@ const IDENTIFIERS: ReadonlySet<string> = new Set([
   'namespace',
   'image',
   'type',
+  'path',
+  'mountPath',
 ])
 
 /**
@@ -30,10 +31,10 @@ export function isConfidential(
   if (CREDENTIAL_VALUE.test(value)) return true
   // The whole object is marked by its kind.
   if (key === 'kind' && value === object.kind) return false
+  // A list item is marked by its first member, which is mostly its name.
+  if (key === 'name' && findings.every(isInList)) return false
   return findings.some(({ fields, policy, message }) => {
     const path = fields[0]?.path ?? []
-    if (hasStep(path, DATA)) return true
-    if (key === 'name' && path.some((step) => typeof step === 'number')) return false
     if (FREE_FORM.test(key) || hasStep(path, FREE_FORM)) return true
     if (IDENTIFIERS.has(key) || value === 'true' || value === 'false') return false
     return (
@@ -41,6 +42,10 @@ export function isConfidential(
       CREDENTIAL.test([object.kind, key, ...path, policy, message].join())
     )
   })
+}
+
+function isInList({ fields }: ScanFinding): boolean {
+  return fields[0]?.path.some((step) => typeof step === 'number') === true
 }
 
 function hasStep(path: FieldSteps, pattern: RegExp): boolean {

@@ -20,7 +20,8 @@ const rows = JSON.parse(byId('rows').textContent).map((cells) =>
   cells.map((cell) => (typeof cell === 'number' ? cell : texts.push(cell) - 1)))
 const lowered = texts.map((text) => text.toLowerCase())
 const cell = (row, column) => texts[row[COLUMNS.indexOf(column)]] ?? ''
-const rank = (row) => statuses.indexOf(cell(row, 'status'))
+const ranks = texts.map((text) => statuses.indexOf(text))
+const rank = (row) => ranks[row[${COLUMNS.indexOf('status')}]]
 rows.sort((a, b) => rank(a) - rank(b))
 
 function matching(query) {

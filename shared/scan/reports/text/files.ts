@@ -1,22 +1,17 @@
 import { objectText } from '../../names.ts'
-import type {
-  PlacedField,
-  ScanFinding,
-  ScannedObject,
-  ScanRegion,
-  ScanReport,
-} from '../../report.ts'
-import { printable } from '../common/escape.ts'
+import type { ScanFinding, ScannedObject, ScanRegion, ScanReport } from '../../report.ts'
 import type { Excerpts } from '../common/excerpt.ts'
 import { byPlace, groupsOf, type NonEmpty } from '../common/groups.ts'
 import { statusOf } from '../common/summary.ts'
-import { adviceText, checkText, type PolicyTitles, placeText, waiverText } from '../common/words.ts'
-import { INDENT, type Pen } from './pen.ts'
+import type { PolicyTitles } from '../common/words.ts'
+import type { FindingWriter } from './finding.ts'
+import type { Pen } from './pen.ts'
 import { snippet } from './snippet.ts'
 
 interface Tools {
   pen: Pen
   excerpts: Excerpts
+  writer: FindingWriter
   titleOf: PolicyTitles
 }
 
@@ -44,7 +39,7 @@ function isShown({ waiver, verdict }: ScanFinding, pen: Pen): boolean {
 }
 
 function heading(pen: Pen, place: ScanRegion, object: ScannedObject): string {
-  return `${pen.quote('place', placeText(place))}: ${pen.quote('bold', objectText(object))}`
+  return `${pen.place(place)}: ${pen.quote('bold', objectText(object))}`
 }
 
 function placeBlock(
@@ -52,33 +47,15 @@ function placeBlock(
   findings: NonEmpty<ScanFinding>,
   tools: Tools,
 ): string | undefined {
-  const { pen, excerpts } = tools
+  const { pen, excerpts, writer } = tools
   const shown = findings.filter((finding) => isShown(finding, pen))
   const worst = shown.find((finding) => statusOf(finding) === 'fail') ?? shown[0]
   if (worst === undefined) return undefined
   const excerpt = excerpts.of(object, findings)
   let text = `${heading(pen, worst.place, object)}\n`
   if (excerpt) text += `${snippet(pen, excerpt, statusOf(worst))}\n`
-  for (const finding of shown) text += findingText(finding, tools)
+  for (const finding of shown) text += writer.text(finding)
   return text
-}
-
-function findingText(finding: ScanFinding, { pen, titleOf }: Tools): string {
-  const { message, fields, place, policy, checkPlace, waiver } = finding
-  let text = `${pen.entry(statusOf(finding), message)}\n`
-  for (const line of pen.folded(fields, (field) => fieldLine(pen, field, place)))
-    text += `${line}\n`
-  if (waiver) text += `${INDENT}${pen.wrapped(waiverText(waiver))}\n`
-  const source = checkPlace && pen.isVerbose ? `, at ${placeText(checkPlace)}` : ''
-  return `${text}${INDENT}${pen.quote('dim', `policy: ${titleOf(policy)}, ${checkText(finding)}${source}`)}\n`
-}
-
-function fieldLine(pen: Pen, field: PlacedField, excerpted: ScanRegion): string {
-  const { place, fix } = field
-  const advice = printable(adviceText(field))
-  const line = INDENT + (fix ? pen.paint('pass', advice) : advice)
-  if (place.line === excerpted.line && place.column === excerpted.column) return line
-  return `${line} at ${pen.quote('place', placeText(place))}`
 }
 
 function* otherVerdicts(object: ScannedObject, { pen, titleOf }: Tools): Generator<string> {

@@ -1,4 +1,5 @@
 import { numberText } from '../../../chain/display/numbers.ts'
+import type { InputPlace } from '../../../chain/source.ts'
 import { printable } from '../common/escape.ts'
 import { firstFew } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'
@@ -13,6 +14,7 @@ const STYLES = {
   pass: [32, 39],
   warn: [33, 39],
   note: [34, 39],
+  assumed: [34, 39],
   unknown: [35, 39],
   waived: [2, 22],
   skip: [2, 22],
@@ -46,6 +48,10 @@ export class Pen {
   /** For text from the input. */
   quote(style: PenStyle, text: string): string {
     return this.paint(style, printable(text))
+  }
+
+  place({ file, line, column }: InputPlace): string {
+    return this.paint('place', `${printable(file)}:${line}:${column}`)
   }
 
   /** A message with a label in the margin. */

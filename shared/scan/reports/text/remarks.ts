@@ -30,7 +30,7 @@ export function* unknownSection(
     yield* pen.folded(
       groupsOf(same, ({ finding }) => placeText(finding.place)),
       ([{ object, finding }]) =>
-        `${INDENT}${pen.quote('place', placeText(finding.place))}: ${printable(objectText(object))}`,
+        `${INDENT}${pen.place(finding.place)}: ${printable(objectText(object))}`,
     )
     yield ''
   }
@@ -49,13 +49,14 @@ export function* noticeSection(report: ScanReport, pen: Pen): Generator<string> 
   if (report.notices.length === 0) return
   yield `${pen.paint('bold', '== Notices')}\n`
   for (const ofType of groupsOf(report.notices, ({ type }) => type)) {
+    const [{ type }] = ofType
     const groups = byMessage(ofType)
     yield* isFailing(ofType[0], report)
       ? groups.map((same) => remark(pen, 'fail', same))
       : pen.folded(
           groups,
-          (same) => remark(pen, 'note', same),
-          `more ${NOTICE_NOUNS[ofType[0].type]}`,
+          (same) => remark(pen, type === 'assumed' ? type : 'note', same),
+          `more ${NOTICE_NOUNS[type]}`,
         )
   }
   yield ''
@@ -68,6 +69,6 @@ function byMessage(faults: readonly InputFault[]): NonEmpty<InputFault>[] {
 function remark(pen: Pen, label: PenStyle, same: NonEmpty<InputFault>): string {
   if (same.length === 1) return pen.entry(label, faultText(same[0]))
   const places = same.flatMap(({ place }) => place ?? [])
-  const lines = pen.folded(places, (place) => INDENT + pen.quote('place', placeText(place)))
+  const lines = pen.folded(places, (place) => INDENT + pen.place(place))
   return [pen.entry(label, same[0].message), ...lines].join('\n')
 }

@@ -9,6 +9,7 @@ import type { ReportSettings } from '../common/settings.ts'
 import { figuresOf, type ScanOutcome, summaryOf } from '../common/summary.ts'
 import { faultText, findingLine, type PolicyTitles, policyTitles } from '../common/words.ts'
 import { fileSections } from './files.ts'
+import { FindingWriter } from './finding.ts'
 import { MARGIN, Pen, type PenStyle } from './pen.ts'
 import { faultSection, noticeSection, unknownSection } from './remarks.ts'
 
@@ -27,7 +28,8 @@ export function textReport(report: ScanReport, settings: ReportSettings): Iterab
 function* fullLines(report: ScanReport, settings: ReportSettings): Generator<string> {
   const pen = new Pen(settings)
   const titleOf = policyTitles(report)
-  yield* fileSections(report, { pen, titleOf, excerpts: new Excerpts(settings.files) })
+  const writer = new FindingWriter(pen, titleOf)
+  yield* fileSections(report, { pen, titleOf, writer, excerpts: new Excerpts(settings.files) })
   yield* noticeSection(report, pen)
   yield* unknownSection(report, pen, titleOf)
   yield* faultSection(report, pen)
