@@ -63,6 +63,13 @@ export function countersign(line: string, files: Record<string, string> = {}) {
   }
 }
 
+/** The URL of a new file with this HTML. */
+export function savedPage(html: string): string {
+  const file = path.join(mkdtempSync(path.join(folder, 'page-')), 'page.html')
+  writeFileSync(file, html)
+  return pathToFileURL(file).href
+}
+
 /** Opens a page for the length of a test, which fails if the page makes a request or logs an error. */
 export async function visit(url: string, options: BrowserContextOptions = {}): Promise<Page> {
   const page = await blankPage(options)

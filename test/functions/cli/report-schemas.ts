@@ -55,6 +55,7 @@ const metadata = object({
     /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(String(value)) ? [] : [`${where}: no name`],
   namespace: text,
   labels: texts,
+  annotations: texts,
   ownerReferences: list(
     object({ 'apiVersion!': text, 'kind!': text, 'name!': text, 'uid!': text }),
   ),
@@ -95,7 +96,7 @@ export function elementsOf(xml: string): XmlElement[] {
   }
   const elements: XmlElement[] = []
   const open: string[] = []
-  const token = /<\?xml[^?]*\?>|<\/(\w+)>|<(\w+)((?: \w+="[^"<]*")*)(\/?)>|([^<]+)/gy
+  const token = /<\?xml[^?]*\?>|<\/([\w-]+)>|<([\w-]+)((?: \w+="[^"<]*")*)(\/?)>|([^<]+)/gy
   let end = 0
   for (const match of xml.matchAll(token)) {
     end = match.index + match[0].length
