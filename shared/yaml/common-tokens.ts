@@ -20,6 +20,7 @@ const NEXT_LINE_OF_PLAIN = new RegExp(REST, 'y')
 const SINGLE_QUOTED = /'[^']*(?:''[^']*)*'/y
 const DOUBLE_QUOTED = /"[^"\\]*(?:\\.[^"\\]*)*"/sy
 const NEEDS_DECODING = /[\n\\]|''/
+const UNLIKE_JSON = /[^ -\uffff]|\\[^"\\nrt]/
 const BLOCK_HEADER = /[|>][-+]?(?= *\n| +#)/y
 const SPACES = / */y
 
@@ -95,6 +96,8 @@ export class CommonTokens {
     if (body.includes('\n')) this.lineStart = start + body.lastIndexOf('\n') + 2
     const source = this.text.slice(start, this.at)
     if (type === 'single-quoted-scalar') return decode({ type, offset: 0, indent: 0, source })
+    // The library builds a string character by character, at 30 bytes each.
+    if (!UNLIKE_JSON.test(body)) return String(JSON.parse(source))
     return hasJsonOnlyEscape(source) ? giveUp() : doubleQuoted(source, giveUp)
   }
 
