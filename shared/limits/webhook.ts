@@ -12,5 +12,8 @@ export const MAX_WEBHOOK_URL_CHARS = 8000
  */
 export const WEBHOOK_CLIENTS = 200
 
+/** Headers of a webhook's response, bytes: the bound of Go's client. */
+export const MAX_WEBHOOK_HEADER_BYTES = 10 * MIB
+
 /** Body of a webhook's response, bytes: room for the base64 of a patch several times the largest object. */
 export const MAX_WEBHOOK_REPLY_BYTES = 16 * MIB

@@ -3,7 +3,7 @@ import type { HookCall, HookReply } from '#shared/chain/answerer.ts'
 import type { ScriptedAnswer } from '#shared/chain/answers/scripted.ts'
 import { objectAt, stringAt, withFields } from '#shared/chain/fields.ts'
 import type { Simulation } from '#shared/chain/types.ts'
-import { parseLeniently } from '#shared/chain/webhooks/go-json.ts'
+import { parseLeniently, withoutByteOrderMark } from '#shared/chain/webhooks/go-json.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { yamlText } from './data.ts'
 import { RECORDING_HEADER } from './paths.ts'
@@ -52,7 +52,7 @@ function httpAnswer({ status, headers, body }: Answered): ScriptedAnswer {
 
 /** Leaves out what echoes the request, since its uid will be another. Undefined if this is no review. */
 function reviewAnswer({ review }: HookCall, reply: Answered): ScriptedAnswer | undefined {
-  const parsed = parseLeniently(reply.body)
+  const parsed = parseLeniently(withoutByteOrderMark(reply.body))
   const {
     apiVersion = null,
     kind = null,

@@ -1,10 +1,12 @@
 import type { IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { isIP } from 'node:net'
+import { pipeline } from 'node:stream'
 import { checkServerIdentity } from 'node:tls'
+import { createGunzip } from 'node:zlib'
 import type { HookCall, HookReply } from '#shared/chain/answerer.ts'
 import { stringifyJson } from '#shared/json.ts'
-import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
+import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import { transportText } from './transport-text.ts'
 
 /** As much of a call as goes over the wire. */
@@ -82,10 +84,16 @@ async function exchange(url: URL, { review }: WireCall, options: https.RequestOp
   const headers = {
     host: url.host,
     accept: 'application/json, */*',
+    'accept-encoding': 'gzip',
     'user-agent': 'kube-apiserver-admission',
     ...(review && { 'content-type': 'application/json' }),
   }
-  const request = https.request(url, { ...options, method: review ? 'POST' : 'GET', headers })
+  const request = https.request(url, {
+    ...options,
+    method: review ? 'POST' : 'GET',
+    headers,
+    maxHeaderSize: MAX_WEBHOOK_HEADER_BYTES,
+  })
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request.on('response', resolve).on('error', reject)
     // After a 101 that nobody asked for, Node closes the request without an error.
@@ -96,8 +104,15 @@ async function exchange(url: URL, { review }: WireCall, options: https.RequestOp
   return {
     status: response.statusCode ?? 0,
     headers: Object.fromEntries(received.map(([name, values]) => [name, values?.[0] ?? ''])),
-    body: await boundedBody(response),
+    body: await boundedBody(inflated(response)),
   }
+}
+
+/** Go's client undoes gzip, and no other encoding. */
+function inflated(response: IncomingMessage): AsyncIterable<Buffer> {
+  if (response.headers['content-encoding']?.toLowerCase() !== 'gzip') return response
+  // Errors reach whoever reads the result.
+  return pipeline(response, createGunzip(), () => undefined)
 }
 
 async function boundedBody(response: AsyncIterable<Buffer>): Promise<string> {

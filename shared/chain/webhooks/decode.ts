@@ -4,7 +4,7 @@ import { MAX_YAML_REPLY_CHARS } from '../../limits/api-server.ts'
 import { parseYaml } from '../../yaml.ts'
 import { fieldAt, stringAt } from '../fields.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
-import { cannotUnmarshal, jsonTypeOf, parseLeniently } from './go-json.ts'
+import { cannotUnmarshal, jsonTypeOf, parseLeniently, withoutByteOrderMark } from './go-json.ts'
 
 const TYPE_META =
   'struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }'
@@ -35,7 +35,8 @@ export function decodeReview(body: string, apiVersion: string): JsonObject {
 }
 
 /** Whatever the content type says, a body that does not start like a JSON object is read as YAML. */
-function parseBody(body: string): JsonValue | undefined {
+function parseBody(sent: string): JsonValue | undefined {
+  const body = withoutByteOrderMark(sent)
   if (body.trimStart().startsWith('{')) {
     const parsed = parseLeniently(body)
     if ('error' in parsed) throw undecodable(parsed.error)

@@ -24,3 +24,8 @@ export function cannotUnmarshal(value: JsonValue, goType: string, field?: string
   const target = field === undefined ? 'value' : `struct field ${field}`
   return `json: cannot unmarshal ${jsonTypeOf(value)} into Go ${target} of type ${goType}`
 }
+
+/** The API server reads an answer that starts with one as YAML, which allows it. */
+export function withoutByteOrderMark(body: string): string {
+  return body.replace(/^\ufeff/, '')
+}

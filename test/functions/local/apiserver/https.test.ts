@@ -1,10 +1,13 @@
 import http, { type RequestListener } from 'node:http'
 import https from 'node:https'
+import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { httpsAnswerer } from '#functions/local/apiserver/https.ts'
 import { bodyOf, closeServer, listenLocally, pour } from '#functions/local/loopback.ts'
 import { createDevCertificates } from '#functions/local/tls.ts'
+import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 
+const GZIP = { 'content-encoding': 'gzip' }
 const ROUTES: Record<string, RequestListener> = {
   '/echo?timeout=5s': async (request, response) => {
     const { method, headers } = request
@@ -12,6 +15,12 @@ const ROUTES: Record<string, RequestListener> = {
   },
   '/port': (request, response) => response.end(`${request.socket.remotePort}`),
   '/moved': (_, response) => response.writeHead(307, { Location: '/port' }).end(),
+  '/gzip': (_, response) => response.writeHead(200, GZIP).end(gzipSync('ok')),
+  '/not-gzip': (_, response) => response.writeHead(200, GZIP).end('ok'),
+  '/long-gzip': (_, response) =>
+    response.writeHead(200, GZIP).end(gzipSync(Buffer.alloc(MAX_WEBHOOK_REPLY_BYTES + 1))),
+  '/stalled-gzip': (_, response) => response.writeHead(200, GZIP).flushHeaders(),
+  '/long-header': (_, response) => response.writeHead(200, { trace: 'x'.repeat(30_000) }).end('ok'),
   '/silent': () => undefined,
   '/stalled': (_, response) => response.write('{'),
   '/closed': (request) => request.socket.destroy(),
@@ -71,7 +80,16 @@ describe('httpsAnswerer', () => {
     })
   })
 
-  test.each(['/silent', '/stalled'])('%s ends as a timeout', async (path) => {
+  test.each([
+    ['/gzip', { body: 'ok' }],
+    ['/long-header', { body: 'ok' }],
+    ['/not-gzip', { type: 'failure' }],
+    ['/long-gzip', { type: 'failure' }],
+  ])('%s is read as %j', async (path, reply) => {
+    expect(await ask(path)).toMatchObject(reply)
+  })
+
+  test.each(['/silent', '/stalled', '/stalled-gzip'])('%s ends as a timeout', async (path) => {
     expect(await ask(path, { timeoutMs: 20 })).toEqual({ by: 'HTTPS', type: 'timeout' })
   })
 

@@ -70,6 +70,11 @@ export const RESPONSES: Row[] = [
     '500 a',
     'cannot unmarshal string',
   ],
+  [
+    'an answer may start with a byte order mark',
+    says(http(200, '\ufeff{"response":{"allowed":true}}'), BETA),
+    '201 a',
+  ],
   ['an answer may be YAML', says(http(200, 'response: {allowed: true}'), BETA), '201 a'],
   [
     'a Status is no answer',
