@@ -1,7 +1,9 @@
 import type { JsonObject } from '../../json.ts'
 import { fieldAt, stringAt } from '../fields.ts'
+import { generatedUid } from '../generated.ts'
+import { mergePatch } from '../merge/merge-patch.ts'
 import type { InputObject } from '../source.ts'
-import type { ChainRequest } from '../types.ts'
+import type { ChainRequest, Simulation } from '../types.ts'
 import {
   type ControllerView,
   type Dependent,
@@ -82,4 +84,24 @@ export function controllerRequests(
       locate: locate && ((path, offset) => locate(`${template}.${path}`, offset)),
     },
   }))
+}
+
+/** The workload that creates a Pod after an admitted scale-up. Undefined for any other request. */
+export function scaledUp(
+  { request, result }: Simulation,
+  view: ControllerView,
+): InputObject | undefined {
+  const { subresource, dryRun, stored, namespace = '', locate } = request
+  if (subresource !== 'scale' || dryRun || !stored || result.verdict === 'refused') return undefined
+  const replicasOf = (scale: JsonObject | null) => Number(fieldAt(scale, 'spec', 'replicas') ?? 0)
+  const replicas = replicasOf(result.object)
+  if (replicas <= replicasOf(result.oldObject)) return undefined
+  const scaled = (workload: JsonObject) => {
+    const uid = stringAt(workload, 'metadata', 'uid') || generatedUid(view)
+    return mergePatch(workload, { metadata: { namespace, uid }, spec: { replicas } })
+  }
+  // A Deployment, even a paused one, scales the ReplicaSet that it has.
+  const isDeployment = stored.apiVersion === 'apps/v1' && stored.kind === 'Deployment'
+  const [existing] = isDeployment ? replicaSet(scaled(stored), view) : []
+  return { object: scaled(existing?.object ?? stored), locate }
 }

@@ -4,7 +4,7 @@ import type { InputFault, InputObject } from '../source.ts'
 import { StatusError } from '../status.ts'
 import type { ChainPorts, ChainRequest, Simulation } from '../types.ts'
 import { GrowingCluster, givenObjects, identityOf, placed } from './cluster.ts'
-import { controllerRequests } from './controllers.ts'
+import { controllerRequests, scaledUp } from './controllers.ts'
 import type { SimulationInput } from './options.ts'
 import { requestFor, titleOf } from './request.ts'
 import { manifestTarget, Unsendable } from './target.ts'
@@ -102,8 +102,8 @@ class Submission {
   }
 
   async #withDependents(simulation: Simulation): Promise<Simulation[]> {
-    const owner = storedBy(simulation)
     const view = { ...this.#ports, cluster: this.#cluster.state }
+    const owner = storedBy(simulation) ?? scaledUp(simulation, view)
     const all = [simulation]
     for (const { request } of owner ? controllerRequests(owner, view) : []) {
       const next = { ...(await this.#play(request)), owner: simulation.title }

@@ -296,3 +296,18 @@ describe('controllers', () => {
     )
   })
 })
+
+describe('scaling', () => {
+  test.each([
+    ['Deployment', 3, true],
+    ['StatefulSet', 3, true],
+    ['Deployment', 2, false],
+    ['Deployment', 1, false],
+  ])('a %s from 2 to %i is followed by a Pod: %s', async (kind, replicas, hasPod) => {
+    const { outcomes } = await submit([workload(kind, { replicas: 2 })], {
+      subresource: 'scale',
+      patch: { type: 'merge', body: { spec: { replicas } } },
+    })
+    expect(outcomes.slice(1)).toEqual(hasPod ? [expect.stringMatching(/^CREATE Pod default/)] : [])
+  })
+})
