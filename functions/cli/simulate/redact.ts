@@ -1,5 +1,6 @@
 import type { HookCall, HookReply } from '#shared/chain/answerer.ts'
 import { fieldAt, objectAt, withMetadata } from '#shared/chain/fields.ts'
+import { admittedAs } from '#shared/chain/input/request.ts'
 import type { ExpressionTrace, ObjectChange, StepOutcome, TraceStep } from '#shared/chain/trace.ts'
 import type { Simulation } from '#shared/chain/types.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -21,7 +22,11 @@ export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
   ])
   return {
     ...simulation,
-    request: { ...request, object: sent && shownObject(sent, mask) },
+    request: {
+      ...request,
+      operation: admittedAs(simulation.request),
+      object: sent && shownObject(sent, mask),
+    },
     result: {
       ...result,
       status: mask.texts(status),

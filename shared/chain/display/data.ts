@@ -1,4 +1,5 @@
 import { JsonDouble } from '../../json.ts'
+import { admittedAs } from '../input/request.ts'
 import type { TraceStep } from '../trace.ts'
 import type { ChainResult, Simulation } from '../types.ts'
 
@@ -11,11 +12,11 @@ export function overallVerdict(simulations: readonly Simulation[]): ChainResult[
 /** What `--output json` and `--output yaml` print. */
 export function simulationData(simulations: readonly Simulation[], notes: readonly string[]) {
   const requests = simulations.map(({ title, owner, request, result }) => {
-    const { operation, resource, subresource, namespace, user, dryRun } = request
+    const { resource, subresource, namespace, user, dryRun } = request
     return {
       title,
       owner,
-      operation,
+      operation: admittedAs(request),
       resource,
       subresource,
       namespace,

@@ -128,10 +128,15 @@ function replicasOf(object: JsonObject, { kind }: ServedResource) {
   return fieldAt(object, ...(path || '.spec.replicas').slice(1).split('.')) ?? 1
 }
 
+/** The operation that admission sees: a server-side apply creates what is not stored. */
+export function admittedAs({ operation, patch, stored, subresource }: ChainRequest) {
+  return patch?.type === 'apply' && !stored && !subresource ? 'CREATE' : operation
+}
+
 /** `CREATE Pod shop/web`, with a `*` for what the API server will fill in. */
 export function titleOf(request: ChainRequest, { catalog }: ClusterState): string {
-  const { operation, resource, subresource, namespace, object } = request
+  const { resource, subresource, namespace, object } = request
   const name = request.name || nameOf(object) || `${stringAt(object, 'metadata', 'generateName')}*`
   const kind = catalog.resource(resource)?.kind.gvk.kind ?? resourceText(resource)
-  return `${operation} ${kind}${subresource ? `/${subresource}` : ''} ${namespace ? `${namespace}/` : ''}${name}`
+  return `${admittedAs(request)} ${kind}${subresource ? `/${subresource}` : ''} ${namespace ? `${namespace}/` : ''}${name}`
 }

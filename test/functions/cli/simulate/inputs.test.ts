@@ -88,6 +88,8 @@ describe('inputs', () => {
       1,
       'The Pod "" is invalid: metadata.name: Required value',
     ],
+    ['--patch-type apply', POD, 0, 'Admitted: CREATE Pod'],
+    ['--patch-type apply --old @pod', POD, 0, 'UPDATE Pod'],
     ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
     ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
   ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
