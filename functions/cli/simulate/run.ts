@@ -131,14 +131,15 @@ async function report(
   session: SimulateSession,
 ): Promise<void> {
   const { io, options, secrecy } = session
-  const { output, html, record, verbose = false } = options
+  const { output, html, record, verbose = false, complete: isComplete = false } = options
   const notes = [...session.notes]
   const shown = simulations.map((each) => redacted(each, secrecy))
   await writeWhole([
     ...(html === undefined ? [] : [{ file: html, content: await pageOf(shown, notes) }]),
     ...(record === undefined ? [] : [{ file: record, content: recordingOf(simulations, secrecy) }]),
   ])
-  if (output === 'text') io.out(simulationText(shown, notes, { ...io, verbose, unsubmitted }))
+  if (output === 'text')
+    io.out(simulationText(shown, notes, { ...io, verbose, unsubmitted, isComplete }))
   else io.out((output === 'json' ? jsonText : yamlText)(simulationData(shown, notes)))
 }
 

@@ -17,7 +17,7 @@ const MAX_LISTED = 30
 export function simulationText(
   simulations: readonly Simulation[],
   notes: readonly string[],
-  options: SheetOptions & { unsubmitted: number },
+  options: SheetOptions & { unsubmitted: number; isComplete: boolean },
 ): string {
   const sheet = new Sheet(options)
   const verdict = overallVerdict(simulations)
@@ -39,11 +39,7 @@ export function simulationText(
   })
   if (verdict === 'refused') writeSuspects(sheet, worst)
   writeList(sheet, 'Warnings', warningsOf(simulations), 'yellow')
-  writeList(
-    sheet,
-    'Assumptions',
-    simulations.flatMap(({ result }) => result.assumptions),
-  )
+  writeAssumptions(sheet, simulations, options.isComplete)
   writeList(sheet, 'Notes', notes)
   sheet.gap()
   sheet.paragraph('', conclusion(worst, simulations.length), TONES[verdict])
@@ -84,6 +80,17 @@ function writeDetails(sheet: Sheet, simulation: Simulation): void {
     'Audit annotations',
     annotations.map(([key, value]) => `${key}: ${value}`),
   )
+}
+
+function writeAssumptions(
+  sheet: Sheet,
+  simulations: readonly Simulation[],
+  isComplete: boolean,
+): void {
+  const assumptions = simulations.flatMap(({ result }) => result.assumptions)
+  writeList(sheet, 'Assumptions', assumptions)
+  if (assumptions.length > 0 && !isComplete)
+    sheet.paragraph('  ', 'With --complete, what is not given does not exist.', 'dim')
 }
 
 function warningsOf(simulations: readonly Simulation[]): string[] {

@@ -90,6 +90,7 @@ describe('inputs', () => {
     ],
     ['--patch-type apply', POD, 0, 'Admitted: CREATE Pod'],
     ['--patch-type apply --old @pod', POD, 0, 'UPDATE Pod'],
+    ['', POD, 0, 'With --complete, what is not given does not exist.'],
     ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
     ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
   ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
