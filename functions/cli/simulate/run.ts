@@ -12,7 +12,7 @@ import type { Simulation } from '#shared/chain/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { badInput, refuseFaults } from '../common/faults.ts'
 import type { ExitCode, Io } from '../common/io.ts'
-import { minorOf } from '../webhooks/version.ts'
+import { minorOf, versionNotes } from '../webhooks/version.ts'
 import { jsonText, yamlText } from './data.ts'
 import { readGiven } from './files.ts'
 import { hooksAmong, ownRoute } from './hooks.ts'
@@ -53,7 +53,9 @@ async function play(session: SimulateSession) {
   const settings = await requestSettings(io, options)
   const project = await readProject([...given.cluster, ...given.manifests], session)
   await protectInputs(options, inputs, project)
-  const minor = minorOf(options.kubernetes ?? project?.cluster.kubernetes)
+  const version = options.kubernetes ?? project?.cluster.kubernetes
+  const minor = minorOf(version)
+  for (const note of versionNotes(version)) notes.add(note)
   const { manifests, old, cluster: held } = withoutImagePolicies(given)
   const cluster = [...held, ...(project?.configurations ?? [])]
   const hooks = hooksAmong([...cluster, ...old, ...manifests])

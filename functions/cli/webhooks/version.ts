@@ -8,7 +8,7 @@ const STATIC_DEFAULT_MINOR = 37
 /** Parses the Kubernetes minor version, capped at the newest known. Throws `CONFIG_INVALID`. */
 export function minorOf(version: string | undefined): number | undefined {
   if (version === undefined) return undefined
-  const minor = Number(/^1\.([0-9]{1,2})$/.exec(version)?.[1] ?? Number.NaN)
+  const minor = writtenMinor(version)
   if (Number.isNaN(minor)) throw refusal(`Kubernetes ${version}: expected a version such as 1.31`)
   if (minor < OLDEST_MINOR) {
     throw refusal(
@@ -16,6 +16,18 @@ export function minorOf(version: string | undefined): number | undefined {
     )
   }
   return Math.min(minor, NEWEST_MINOR)
+}
+
+/** Takes `1.31`, and `v1.31.2-eks-1` as `kubectl version` prints it. NaN for anything else. */
+function writtenMinor(version: string): number {
+  return Number(/^v?1\.(\d{1,2})(\.\d+)?([-+][\w.+-]*)?$/.exec(version)?.[1])
+}
+
+/** Says so if `minorOf` caps this version. */
+export function versionNotes(version = ''): string[] {
+  return writtenMinor(version) > NEWEST_MINOR
+    ? [`Kubernetes ${version} is taken for 1.${NEWEST_MINOR}, the newest that is known`]
+    : []
 }
 
 /**

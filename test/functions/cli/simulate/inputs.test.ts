@@ -91,6 +91,8 @@ describe('inputs', () => {
     ['--patch-type apply', POD, 0, 'Admitted: CREATE Pod'],
     ['--patch-type apply --old @pod', POD, 0, 'UPDATE Pod'],
     ['', POD, 0, 'With --complete, what is not given does not exist.'],
+    ['--kubernetes v1.31.2-eks-1', POD, 0, 'Admitted'],
+    ['--kubernetes 1.99', POD, 0, 'Kubernetes 1.99 is taken for 1.'],
     ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
     ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
   ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
