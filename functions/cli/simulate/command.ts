@@ -57,9 +57,12 @@ function addRequestOptions(command: Command): void {
     .option('--body <fields>', 'the options of a DELETE or CONNECT, or the fields of an Eviction')
     .option('--all', 'DELETE the whole collection of the object in -f')
     .option('--dry-run', 'as kubectl --dry-run=server')
+    // An optional value would swallow a path that follows the bare flag.
+    .addOption(new Option('--dry-run=server').implies({ dryRun: true }).hideHelp())
+    .addOption(new Option('--dry-run=none').hideHelp())
     .addOption(
       new Option('--validate <mode>', 'what unknown fields lead to')
-        .choices(['strict', 'warn', 'ignore'])
+        .choices(['strict', 'warn', 'ignore', 'true', 'false'])
         .default('strict'),
     )
     .option('--timeout <duration>', "the client's limit for each object of -f, such as 10s")

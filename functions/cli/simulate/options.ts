@@ -20,7 +20,7 @@ export interface SimulateOptions {
   body?: string
   all?: true
   dryRun?: true
-  validate: 'strict' | 'warn' | 'ignore'
+  validate: 'strict' | 'warn' | 'ignore' | 'true' | 'false'
   timeout?: string
   controllers: boolean
 

@@ -1,7 +1,13 @@
 import type { Operation } from '../../admission/types.ts'
 
 /** What each value of `--validate` asks of the API server. */
-export const FIELD_VALIDATION = { strict: 'Strict', warn: 'Warn', ignore: 'Ignore' } as const
+export const FIELD_VALIDATION = {
+  strict: 'Strict',
+  warn: 'Warn',
+  ignore: 'Ignore',
+  true: 'Strict',
+  false: 'Ignore',
+} as const
 
 type RequestFlags = Partial<Record<'patch' | 'patchType' | 'old' | 'all' | 'subresource', unknown>>
 

@@ -59,6 +59,8 @@ describe('inputs', () => {
       "request.userInfo.username == 'alice' && request.userInfo.groups == ['dev', 'system:authenticated']",
     ],
     ['-n shop --dry-run', "request.namespace == 'shop' && request.dryRun"],
+    ['--dry-run=server', 'request.dryRun'],
+    ['--dry-run=none', '!request.dryRun'],
     ['--old @pod', "request.operation == 'UPDATE'"],
     ['--operation delete', "request.operation == 'DELETE' && request.name == 'web'"],
     ['--all', "request.operation == 'DELETE' && !has(request.name)"],
@@ -93,6 +95,7 @@ describe('inputs', () => {
     ['', POD, 0, 'With --complete, what is not given does not exist.'],
     ['--kubernetes v1.31.2-eks-1', POD, 0, 'Admitted'],
     ['--kubernetes 1.99', POD, 0, 'Kubernetes 1.99 is taken for 1.'],
+    ['--validate=false', { ...POD, spek: {} }, 0, 'Admitted'],
     ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
     ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
   ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
