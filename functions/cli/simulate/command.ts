@@ -95,9 +95,7 @@ function addAnswerOptions(command: Command): void {
       repeatable('--service <ns/name=url>', 'call this Service at a URL, such as a port-forward'),
     )
     .option('--ca <file>', "PEM CA certificates for --service (default: the webhook's caBundle)")
-    .addOption(
-      new Option('--offline', 'call no webhook, registry or key service').conflicts('service'),
-    )
+    .option('--offline', 'call no registry, key service or webhook, except through --service')
     .option('--record <file>', 'write the answers that were given, for --answers')
 }
 

@@ -32,7 +32,7 @@ export async function webhookNetwork(
     const forward = forwardTo(call.url)
     const { service } = serviceAt(call.url) ?? {}
     if (!forward && (call.isService || service)) return serviceReply(service, cluster)
-    if (options.offline) return unasked('--offline forbids calling its URL')
+    if (options.offline && !forward) return unasked('--offline forbids calling its URL')
     const sent = withoutSideEffects(call)
     if (sent === undefined)
       return unasked(`with sideEffects ${call.sideEffects}, a call could change something`)

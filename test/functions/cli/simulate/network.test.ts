@@ -75,6 +75,7 @@ describe('a Service behind a port-forward', () => {
 
   test.each([
     ['injector', '--ca @ca --answer *=deny', 0, 'seen: here'],
+    ['injector', '--ca @ca --offline', 0, 'seen: here'],
     ['injector', '', 1, 'certificate signed by unknown authority'],
     ['other', '--ca @ca', 1, 'not other.mesh.svc'],
   ])('named %s, with %j, exits with %i', async (name, flags, code, text) => {
