@@ -1,5 +1,6 @@
 import { fromBase64 } from '../../bytes.ts'
 import { isJsonObject, type JsonObject } from '../../json.ts'
+import { AUDIT_FINDINGS, AUDIT_MODE } from '../../policy/decide.ts'
 import type { HookCall } from '../answerer.ts'
 import { asEncoded } from '../encode.ts'
 import { stringAt } from '../fields.ts'
@@ -104,8 +105,13 @@ function checkAuthority(caBundle: string): void {
 }
 
 function allowed(hook: Hook, response: HookResponse): Ending {
+  // Under Audit, an annotation is all that tells a failed image policy from one that holds.
+  const finding = response.auditAnnotations[AUDIT_MODE] ?? response.auditAnnotations[AUDIT_FINDINGS]
   try {
-    return { outcome: 'passed', reason: 'allowed', operations: operationsOf(response) }
+    const operations = operationsOf(response)
+    return finding
+      ? { outcome: 'warned', reason: `allowed with a finding: ${finding}`, operations }
+      : { outcome: 'passed', reason: 'allowed', operations }
   } catch (thrown) {
     return failed(hook, thrown)
   }

@@ -11,6 +11,7 @@ describe("a project's functions", () => {
     const { code, said } = await simulate('-f @pod --config @new/countersign.yaml --offline')
     expect([code, said]).toEqual([0, expect.stringContaining('1 audit finding')])
     expect(said).toContain('--offline: registry.example.com was not asked')
+    expect(said).toMatch(/warned \S+ .*allowed with a finding: Policy/)
   })
 
   test('pin, seal and verify without credentials, and deliver no events', async () => {
