@@ -35,6 +35,14 @@ describe("a project's functions", () => {
     expect(said).toContain('also an input')
   })
 
+  test('are undecided without the registry, unless a policy fails all the same', async () => {
+    const { simulate, write } = await signedProject()
+    const { code, said } = await simulate('-f @signed --config @config --offline')
+    expect([code, said]).toEqual([2, expect.stringMatching(/^undecided .* leave out --offline/)])
+    write('more', [imagePolicy('more', 'false')])
+    expect((await simulate('-f @signed @more --config @config --offline')).code).toBe(1)
+  })
+
   test('read images from OCI layouts when offline', async () => {
     const { simulate, registry, at } = await signedProject()
     await recordingFetch(at('layouts'), fetch)(`${registry.url}/v2/web/manifests/unsigned`, {})

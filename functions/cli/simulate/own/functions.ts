@@ -18,6 +18,7 @@ import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
 import { LOCAL_SERVER, LOCAL_TOKEN, localDeployment, localVariables } from './local.ts'
 import { ClusterLookups } from './lookups.ts'
+import { undecidedIfUnasked } from './offline.ts'
 import type { SimulatedProject } from './project.ts'
 
 interface OwnFunctions {
@@ -36,7 +37,7 @@ export async function startFunctions(
   project: SimulatedProject,
   session: SimulateSession,
 ): Promise<OwnFunctions> {
-  const { bundles } = session.options
+  const { bundles, offline } = session.options
   const deployment = await localDeployment(project.deployment, project.cluster)
   const lookups = new ClusterLookups(capitalizedWords(deployment), session)
   const outside = await outsideFetch(session)
@@ -50,7 +51,8 @@ export async function startFunctions(
     : startBundles(bundles, deployment, ports))
   const by = bundles === undefined ? 'in process' : 'bundle'
   const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
-  return { answer: answererOf(apps, base, by), lookups, close: apps.close }
+  const answer = answererOf(apps, base, by)
+  return { answer: offline ? undecidedIfUnasked(answer) : answer, lookups, close: apps.close }
 }
 
 /** Among them is every kind that a policy names. */
@@ -63,7 +65,7 @@ async function outsideFetch({
   notes,
 }: SimulateSession): Promise<FetchPort> {
   const refused: FetchPort = (url, init) => {
-    notes.add(`--offline: ${new URL(url).host} was not asked, so image policies took it to be down`)
+    notes.add(`--offline: ${new URL(url).host} was not asked, so its images were not verified`)
     return NO_FETCH(url, init)
   }
   const network: FetchPort = offline ? refused : globalThis.fetch

@@ -123,6 +123,10 @@ function limitMsOf({
 
 function writeNextSteps(sheet: Sheet, step: TraceStep): void {
   sheet.heading('To go on')
+  if (step.call?.exchanges.at(-1)?.reply.by === 'in process') {
+    sheet.row(['  --registry <folder>'], 'to read recorded images; or leave out --offline')
+    return
+  }
   sheet.row(["  --answer '*=allow'"], 'if all of them allow')
   sheet.row([`  --answer ${step.name}=down`], 'or deny, timeout, garbage, delay:3s')
   const { service = '', port } = serviceOf(step) ?? {}
