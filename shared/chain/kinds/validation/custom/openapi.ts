@@ -89,14 +89,20 @@ const EPSILON = 1e-9
 
 function checkNumber({ field, schema }: SchemaNode): void {
   const value = numberOf(field.value)
-  const [factor, least, most] = [
-    numberOf(schema.multipleOf),
-    numberOf(schema.minimum),
-    numberOf(schema.maximum),
-  ]
+  // The API server cuts the fraction off a bound before it compares an integer with it.
+  const isCut = typeOf(field.value) === 'integer'
+  const bound = (name: string) =>
+    isCut ? Math.trunc(numberOf(schema[name])) : numberOf(schema[name])
+  const [factor, least, most] = [bound('multipleOf'), bound('minimum'), bound('maximum')]
   const times = Math.abs(value / factor)
   const tolerance = Number.isInteger(value) && Number.isInteger(factor) ? 0 : EPSILON * times
-  if (Math.abs(times - Math.round(times)) > tolerance) should(field, `be a multiple of ${factor}`)
+  if (factor <= 0)
+    field.invalid(
+      `factor MultipleOf declared for ${field.path} must be positive: ${factor}`,
+      factor,
+    )
+  else if (Math.abs(times - Math.round(times)) > tolerance)
+    should(field, `be a multiple of ${factor}`)
   if (schema.exclusiveMinimum && value <= least) should(field, `be greater than ${least}`)
   else if (value < least) should(field, `be greater than or equal to ${least}`)
   if (schema.exclusiveMaximum && value >= most) should(field, `be less than ${most}`)

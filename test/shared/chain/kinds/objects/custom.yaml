@@ -168,3 +168,21 @@ a version that was stored stays:
   with: { metadata.name: trays.cafe.example, spec.group: cafe.example }
   update: { spec.versions.0.name: v2 }
   refused: status.storedVersions[0]
+a fraction can be a multiple of a fraction:
+  of: oven
+  with: { spec.salt: 0.5 }
+an integer cannot, since the factor is cut to zero:
+  of: oven
+  with: { spec.salt: 1 }
+  refused: must be positive
+an integer is a multiple of the whole part of a factor:
+  of: oven
+  with: { spec.yeast: 5 }
+  refused: should be a multiple of 2
+an integer need only reach the whole part of a minimum:
+  of: oven
+  with: { spec.flour: 1 }
+nothing passes an integer schema with a fractional factor:
+  of: oven
+  with: { spec.eggs: 1 }
+  refused: must be positive

@@ -60,6 +60,10 @@ spec:
                     maximum: 1000000,
                     multipleOf: 10,
                   }
+                salt: { type: number, multipleOf: 0.1 }
+                yeast: { type: number, multipleOf: 2.5 }
+                flour: { type: number, minimum: 1.5 }
+                eggs: { type: integer, multipleOf: 0.5 }
                 max-heat: { type: integer }
                 humidity: { type: number, x-kubernetes-validations: [{ rule: self * 2.0 <= 2.0 }] }
                 vent:
