@@ -1,15 +1,23 @@
-import { roundedUp } from '../../../../cel/library/quantity.ts'
+import { parseQuantity, Quantity, roundedUp } from '../../../../cel/library/quantity.ts'
 import { isHugePages } from '../../defaults/pod.ts'
+import { thousandths } from '../../plugins/amounts.ts'
 import { amountOf, compareAmounts } from '../../strategy/pod-spec.ts'
 import type { ObjectField } from '../field.ts'
 import { qualifiedNameErrors } from '../names.ts'
 
 const STANDARD = /^(cpu|memory|ephemeral-storage|hugepages-.*)$/
-/** Known to quotas or nodes, but not to containers. */
-const OTHER_STANDARD =
-  /^((requests|limits)\.(cpu|memory|ephemeral-storage)|(requests\.)?storage|pods|services|secrets|configmaps)$/
+const OBJECT_COUNT =
+  /^(pods|resourcequotas|replicationcontrollers|secrets|configmaps|persistentvolumeclaims|services(\.(nodeports|loadbalancers))?)$/
+const QUOTA_AMOUNT =
+  /^((requests|limits)\.(cpu|memory|ephemeral-storage)|requests\.(storage|hugepages-.*))$/
+
+export const isQuotaResource = (name: string) =>
+  [STANDARD, OBJECT_COUNT, QUOTA_AMOUNT].some((names) => names.test(name))
 
 const isExtended = (name: string) => name.includes('/') && !name.includes('kubernetes.io/')
+
+/** True for a resource that cannot be overcommitted, so that its request is its limit. */
+export const isExactResource = (name: string) => isExtended(name) || isHugePages(name)
 
 export function isFractional(quantity: ObjectField): boolean {
   const amount = amountOf(quantity.value)
@@ -19,11 +27,14 @@ export function isFractional(quantity: ObjectField): boolean {
 /** The `requests` and `limits` of a container or a Pod. */
 export function checkResources(resources: ObjectField): void {
   const [limits, requests] = [resources.at('limits'), resources.at('requests')]
-  for (const [name, limit] of limits.entries) checkAmount(name, limit)
+  for (const [name, limit] of limits.entries) {
+    checkAmount(name, limit)
+    checkWholePages(name, limit)
+  }
   for (const [name, request] of requests.entries) {
     checkAmount(name, request)
     const limit = limits.key(name)
-    const isExact = isExtended(name) || isHugePages(name)
+    const isExact = isExactResource(name)
     const order = limit.isSet ? compareAmounts(request.value, limit.value) : 0
     if (isExact && !limit.isSet)
       limits.missing('Limit must be set for non overcommitable resources')
@@ -31,6 +42,7 @@ export function checkResources(resources: ObjectField): void {
       const relation = isExact ? 'equal' : 'less than or equal'
       requests.invalid(`must be ${relation} to ${name} limit of ${limit.text}`, request.value)
     }
+    checkWholePages(name, request)
   }
   const names = [...limits.keys, ...requests.keys]
   if (names.some(isHugePages) && !names.includes('cpu') && !names.includes('memory')) {
@@ -39,18 +51,38 @@ export function checkResources(resources: ObjectField): void {
 }
 
 function checkAmount(name: string, amount: ObjectField): void {
-  if (!STANDARD.test(name)) amount.satisfies(otherNameErrors, name)
-  if (amountOf(amount.value).value < 0n) amount.invalid('must be greater than or equal to 0')
-  if (isExtended(name) && isFractional(amount)) amount.invalid('must be an integer')
+  amount.satisfies(containerResourceErrors, name)
+  checkQuantity(name, amount)
 }
 
-function otherNameErrors(name: string): string[] {
+export function checkQuantity(name: string, amount: ObjectField): void {
+  if (amountOf(amount.value).value < 0n) amount.invalid('must be greater than or equal to 0')
+  const isCounted = OBJECT_COUNT.test(name) || (isExtended(name) && !name.startsWith('requests.'))
+  if (isCounted && isFractional(amount)) amount.invalid('must be an integer')
+}
+
+function checkWholePages(name: string, amount: ObjectField): void {
+  if (!isHugePages(name)) return
+  const size = name.slice('hugepages-'.length)
+  const page = parseQuantity(size) instanceof Quantity ? thousandths(size) / 1000 : 0
+  const bytes = Math.ceil(thousandths(amount.text) / 1000)
+  if (page > 0 && Number.isInteger(page) && bytes % page === 0) return
+  amount.invalid(`${amount.text} is not positive integer multiple of ${name}`)
+}
+
+/** What is wrong with the name of a resource, wherever it stands. */
+export function resourceNameErrors(name: string): string[] {
   const errors = qualifiedNameErrors(name)
-  if (name.includes('/')) {
-    const isOdd = isExtended(name) && (errors.length > 0 || name.startsWith('requests.'))
-    return isOdd ? [...errors, "doesn't follow extended resource name standard"] : errors
-  }
-  if (errors.length === 0 && !OTHER_STANDARD.test(name))
-    errors.push('must be a standard resource type or fully qualified')
-  return [...errors, 'must be a standard resource for containers']
+  const isKnown = name.includes('/') || name === 'storage' || isQuotaResource(name)
+  return errors.length > 0 || isKnown
+    ? errors
+    : ['must be a standard resource type or fully qualified']
+}
+
+export function containerResourceErrors(name: string): string[] {
+  if (STANDARD.test(name)) return []
+  const errors = resourceNameErrors(name)
+  if (!name.includes('/')) return [...errors, 'must be a standard resource for containers']
+  const isOdd = isExtended(name) && (errors.length > 0 || name.startsWith('requests.'))
+  return isOdd ? [...errors, "doesn't follow extended resource name standard"] : errors
 }

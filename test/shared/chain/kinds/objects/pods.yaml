@@ -233,3 +233,14 @@ a resize is for CPU and memory:
   update: { spec.containers.0.resources.requests.ephemeral-storage: 1Gi }
   via: resize
   refused: only cpu and memory
+huge pages come whole:
+  of: pod
+  with: { spec.containers.0.resources.limits: { cpu: 1, hugepages-2Mi: 3Mi } }
+  refused: not positive integer multiple
+huge pages may be counted in another unit:
+  of: pod
+  with: { spec.containers.0.resources.limits: { cpu: 1, hugepages-2Mi: 1Gi } }
+huge pages have a size:
+  of: pod
+  with: { spec.containers.0.resources.limits: { cpu: 1, hugepages-big: 2Mi } }
+  refused: not positive integer multiple
