@@ -30,6 +30,9 @@ const UNMODELLED: Record<string, Record<string, RegExp>> = {
   signingRequest: { 'the spec is not validated': /^spec/ },
 }
 
+const withNodePort = (name: string) =>
+  edited(sample('service', name), { 'spec.type': 'NodePort', 'spec.ports.0.nodePort': 30_080 })
+
 describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', () => {
   let workspace: Workspace
   let both: Awaited<ReturnType<typeof twins>>
@@ -39,7 +42,7 @@ describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', (
     workspace = new Workspace()
     const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
     const { send } = await startApiServer(workspace, tls, ['--allow-privileged'])
-    both = await twins(send, [OVENS])
+    both = await twins(send, [OVENS, withNodePort('holder')])
     await both.store(OVENS)
     await vi.waitFor(() => both.store(sample('oven', 'first')), { timeout: 60_000 })
     await both.store(sample('serviceAccount', 'default'))
@@ -57,6 +60,12 @@ describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', (
       expect(simulated).toEqual(real)
       expect(real.code >= 300).toBe(row.refused !== undefined)
     })
+  })
+
+  test('a node port that another Service holds is refused', async () => {
+    await both.store(withNodePort('holder'))
+    const { real, simulated } = await both.create(withNodePort('second'))
+    expect([real.code, simulated]).toEqual([422, real])
   })
 
   test.each(Object.keys(SAMPLES))(

@@ -6,6 +6,8 @@ import { editedAt, type Preparation, withValue } from './edit.ts'
 /** Stand-ins for what the API server draws at random, from its default ranges. */
 const CLUSTER_IPS = { IPv4: '10.0.0.10', IPv6: 'fd00::a' }
 export const NODE_PORTS = { first: 30_000, last: 32_767 }
+/** Away from the round numbers that a later manifest may name. A dry run does start at the first. */
+const FIRST_DRAWN_PORT = 30_617
 
 type Condition = (spec: JsonObject) => boolean
 
@@ -33,13 +35,19 @@ const NEEDED_WHILE: Readonly<Record<string, Condition>> = {
 }
 
 /** Allocates cluster IPs and node ports. An update keeps those that it does not name. */
-export const prepareService: Preparation = (service, { oldObject }, context) => {
+export const prepareService: Preparation = (service, { oldObject, dryRun }, context) => {
   const old = objectAt(oldObject, 'spec')
   let spec = objectAt(service, 'spec')
   if (oldObject) spec = withoutLeftovers(withAllocated(spec, old), old)
   if (spec.clusterIP && !spec.clusterIPs) spec = { ...spec, clusterIPs: [spec.clusterIP] }
   if (hasClusterIp(spec)) spec = withAddresses(spec, old, context)
-  const result = { ...service, spec: withNodePorts(spec) }
+  if (hasNodePorts(spec))
+    spec = withNodePorts(
+      spec,
+      nodePortsOfOthers(service, context),
+      dryRun ? NODE_PORTS.first : FIRST_DRAWN_PORT,
+    )
+  const result = { ...service, spec }
   return isBalanced(spec) ? result : withValue(result, 'status.loadBalancer', {})
 }
 
@@ -116,11 +124,29 @@ function withAddresses(spec: JsonObject, old: JsonObject, context: ChainContext)
   })
 }
 
-function withNodePorts(spec: JsonObject): JsonObject {
+/** The node ports that the cluster's other Services hold, in any namespace and for any protocol. */
+export function nodePortsOfOthers(
+  service: JsonObject,
+  { cluster }: ChainContext,
+): Set<JsonValue | undefined> {
+  const isOther = (each: JsonObject) =>
+    ['name', 'namespace'].some(
+      (key) => stringAt(each, 'metadata', key) !== stringAt(service, 'metadata', key),
+    )
+  const specs = cluster
+    .list({ group: '', resource: 'services' })
+    .filter(isOther)
+    .map((each) => objectAt(each, 'spec'))
+  return new Set(
+    specs.filter(hasNodePorts).flatMap((spec) => [...nodePortsOf(spec), spec.healthCheckNodePort]),
+  )
+}
+
+function withNodePorts(spec: JsonObject, held: ReadonlySet<unknown>, first: number): JsonObject {
   const taken = nodePortsOf(spec).add(spec.healthCheckNodePort)
-  let next = NODE_PORTS.first
+  let next = first
   const draw = () => {
-    while (taken.has(next)) next++
+    while (taken.has(next) || held.has(next)) next++
     return next++
   }
   // One port number has one node port for all its protocols.

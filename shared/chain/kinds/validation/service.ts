@@ -1,6 +1,11 @@
-import type { ChainContext } from '../../context.ts'
 import { objectAt } from '../../fields.ts'
-import { hasHealthCheck, hasNodePorts, isExternal, NODE_PORTS } from '../strategy/service.ts'
+import {
+  hasHealthCheck,
+  hasNodePorts,
+  isExternal,
+  NODE_PORTS,
+  nodePortsOfOthers,
+} from '../strategy/service.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from './names.ts'
 import { internal } from './printed.ts'
@@ -19,7 +24,7 @@ export const checkService: KindCheck = (service, old, context, isDryRun) => {
   const type = spec.at('type')
   // Allocation comes first, and ends the request if it fails.
   if (type.text !== 'ExternalName' && !spec.passes(() => checkAddresses(spec))) return
-  if (!isDryRun && !spec.passes(() => checkNodePortRange(spec, old.at('spec'), context))) return
+  if (!spec.passes(() => checkAllocation(service, old, context, isDryRun))) return
   const [address] = spec.at('clusterIPs').items
   const stored = old.at('spec').at('clusterIP')
   if (stored.isFilled && !address?.equals(stored))
@@ -80,19 +85,25 @@ function checkAffinity(spec: ObjectField): void {
   seconds.ifSet?.invalid(`must be greater than 0 and less than ${MAX_AFFINITY_SECONDS}`)
 }
 
-/** Only a real allocation notices this: a dry run takes any number. */
-function checkNodePortRange(spec: ObjectField, old: ObjectField, context: ChainContext): void {
-  if (!hasNodePorts(objectAt(spec.value))) return
+/** New node ports have to be free and, except in a dry run, in the cluster's range. */
+const checkAllocation: KindCheck = (service, old, context, isDryRun) => {
+  if (!hasNodePorts(objectAt(service.value, 'spec'))) return
   const { first, last } = NODE_PORTS
   const portsOf = (each: ObjectField) =>
-    each.at('ports').items.flatMap((port) => port.at('nodePort').ifSet ?? [])
-  const held = new Set(portsOf(old).map(({ number }) => number))
-  const outside = portsOf(spec).find(
-    ({ number }) => !held.has(number) && (number < first || number > last),
+    each
+      .at('spec')
+      .at('ports')
+      .items.flatMap((port) => port.at('nodePort').ifSet ?? [])
+  const own = new Set(portsOf(old).map(({ number }) => number))
+  const held = nodePortsOfOthers(objectAt(service.value), context)
+  const isOutside = (port: number) => !isDryRun && (port < first || port > last)
+  const port = portsOf(service).find(
+    ({ number }) => !own.has(number) && (held.has(number) || isOutside(number)),
   )
-  if (outside === undefined) return
+  if (port === undefined) return
+  if (held.has(port.number)) return port.invalid('provided port is already allocated')
   context.assume('the cluster has the default range of node ports')
-  outside.invalid(
+  port.invalid(
     `provided port is not in the valid range. The range of valid ports is ${first}-${last}`,
   )
 }

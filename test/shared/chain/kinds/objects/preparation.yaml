@@ -103,7 +103,7 @@ a headless Service without a selector has both families:
   has: { spec.ipFamilies: [IPv4, IPv6] }
 a load balancer gets node ports:
   of: loadBalancer
-  has: { spec.ports.0.nodePort: 30000, spec.healthCheckNodePort: 30001 }
+  has: { spec.ports.0.nodePort: 30617, spec.healthCheckNodePort: 30618 }
 an update keeps a node port that it leaves out:
   of: service
   with: { spec.type: NodePort, spec.ports.0.nodePort: 30007 }
