@@ -1,13 +1,19 @@
+import { checkAutoscaler } from './autoscaler.ts'
 import { checkClaim } from './claim.ts'
+import { checkPriorityClass, checkStorageClass } from './classes.ts'
 import { checkDefinition } from './custom/definition.ts'
 import { checkConfigMap, checkSecret } from './data.ts'
+import { checkDisruptionBudget } from './disruption-budget.ts'
 import type { KindCheck } from './field.ts'
 import { checkIngress } from './ingress.ts'
 import { checkCronJob, checkJob } from './jobs.ts'
+import { checkLimitRange } from './limit-range.ts'
 import { checkFinalizerDomain } from './metadata.ts'
 import { qualifiedNameErrors } from './names.ts'
+import { checkNetworkPolicy } from './network-policy.ts'
 import { checkEphemeralUpdate, checkPod, checkResize } from './pod/pod.ts'
 import { checkTemplate } from './pod/spec.ts'
+import { checkQuota } from './quota.ts'
 import { checkRole, checkRoleBinding } from './rbac.ts'
 import { checkService } from './service.ts'
 import {
@@ -41,6 +47,7 @@ const checkPriorityLevel: KindCheck = (level) => {
 /** The built-in resources and subresources that are validated beyond their metadata. */
 export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   configmaps: checkConfigMap,
+  limitranges: checkLimitRange,
   namespaces: checkNamespace,
   'namespaces/finalize': checkNamespace,
   persistentvolumeclaims: checkClaim,
@@ -49,6 +56,7 @@ export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   'pods/resize': checkResize,
   podtemplates: (object, _, { cluster }) => checkTemplate(object.at('template'), cluster.minor),
   replicationcontrollers: checkReplicationController,
+  resourcequotas: checkQuota,
   secrets: checkSecret,
   services: checkService,
   'clusterrolebindings.rbac.authorization.k8s.io': checkRoleBinding,
@@ -57,11 +65,16 @@ export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   'customresourcedefinitions.apiextensions.k8s.io': checkDefinition,
   'daemonsets.apps': checkDaemonSet,
   'deployments.apps': checkDeployment,
+  'horizontalpodautoscalers.autoscaling': checkAutoscaler,
   'ingresses.networking.k8s.io': checkIngress,
   'jobs.batch': checkJob,
+  'networkpolicies.networking.k8s.io': checkNetworkPolicy,
+  'poddisruptionbudgets.policy': checkDisruptionBudget,
+  'priorityclasses.scheduling.k8s.io': checkPriorityClass,
   'prioritylevelconfigurations.flowcontrol.apiserver.k8s.io': checkPriorityLevel,
   'replicasets.apps': checkReplicaSet,
   'rolebindings.rbac.authorization.k8s.io': checkRoleBinding,
   'roles.rbac.authorization.k8s.io': checkRole,
   'statefulsets.apps': checkStatefulSet,
+  'storageclasses.storage.k8s.io': checkStorageClass,
 }

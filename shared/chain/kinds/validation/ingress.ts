@@ -1,9 +1,21 @@
 import { dns1035Label } from '../../../cel/library/named-formats.ts'
 import type { KindCheck, ObjectField } from './field.ts'
+import { pathSegmentErrors } from './metadata.ts'
 import { dnsSubdomainErrors } from './names.ts'
-import { checkPort, isIp } from './values.ts'
+import { checkPort, isIp, patternRule } from './values.ts'
 
-export const checkIngress: KindCheck = (ingress) => {
+export const CLASS_ANNOTATION = 'kubernetes.io/ingress.class'
+
+const wildcardErrors = patternRule(
+  '\\*\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*',
+  "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must consist of lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character",
+  '*.example.com',
+)
+
+const hostErrors = (host: string) =>
+  host.includes('*') ? wildcardErrors(host) : dnsSubdomainErrors(host)
+
+export const checkIngress: KindCheck = (ingress, old) => {
   const spec = ingress.at('spec')
   if (spec.has('defaultBackend')) checkBackend(spec.at('defaultBackend'))
   else if (!spec.has('rules'))
@@ -11,10 +23,30 @@ export const checkIngress: KindCheck = (ingress) => {
   for (const rule of spec.at('rules').items) {
     const host = rule.at('host')
     if (isIp(host.text)) host.invalid('must be a DNS name, not an IP address')
-    if (!host.text.includes('*')) host.ifFilled?.satisfies(dnsSubdomainErrors)
+    host.ifFilled?.satisfies(hostErrors)
     rule.at('http').ifSet?.at('paths').require()?.items.forEach(checkPath)
   }
-  spec.at('ingressClassName').ifSet?.satisfies(dnsSubdomainErrors)
+  checkTls(spec.at('tls'), old.at('spec').at('tls'))
+  const name = spec.at('ingressClassName').ifSet
+  name?.satisfies(dnsSubdomainErrors)
+  const annotated = ingress
+    .at('metadata')
+    .at('annotations')
+    .movedTo('annotations')
+    .at(CLASS_ANNOTATION)
+  if (!old.isSet && name && !name.equals(annotated))
+    annotated.ifSet?.invalid('must match `ingressClassName` when both are specified')
+}
+
+function checkTls(tls: ObjectField, old: ObjectField): void {
+  // An Ingress that is stored with an invalid name of a Secret may go on having them.
+  const isLax = [...old.column('secretName')].some(
+    (name) => name && dnsSubdomainErrors(name).length > 0,
+  )
+  for (const entry of tls.items) {
+    for (const host of entry.at('hosts').items) host.satisfies(hostErrors)
+    if (!isLax) entry.at('secretName').ifFilled?.satisfies(dnsSubdomainErrors)
+  }
 }
 
 function checkPath(entry: ObjectField): void {
@@ -24,14 +56,31 @@ function checkPath(entry: ObjectField): void {
     return
   }
   type.oneOf('Exact', 'ImplementationSpecific', 'Prefix')
-  const isOptional = !['Exact', 'Prefix'].includes(type.text) && !path.isFilled
-  if (!isOptional && !path.text.startsWith('/')) path.invalid('must be an absolute path', path.text)
+  const isLiteral = ['Exact', 'Prefix'].includes(type.text)
+  if ((isLiteral || path.isFilled) && !path.text.startsWith('/'))
+    path.invalid('must be an absolute path', path.text)
+  if (isLiteral) path.satisfies(uncleanPathErrors)
   checkBackend(entry.at('backend'))
+}
+
+function uncleanPathErrors(path: string): string[] {
+  const parts = ['//', '/./', '/../', '%2f', '%2F'].filter((part) => path.includes(part))
+  const ends = ['/..', '/.'].filter((end) => path.endsWith(end))
+  return [
+    ...parts.map((part) => `must not contain '${part}'`),
+    ...ends.map((end) => `cannot end with '${end}'`),
+  ]
+}
+
+function checkResource(resource: ObjectField): void {
+  resource.at('apiGroup').ifSet?.satisfies(dnsSubdomainErrors)
+  for (const name of ['kind', 'name']) resource.at(name).require()?.satisfies(pathSegmentErrors)
 }
 
 function checkBackend(backend: ObjectField): void {
   if (backend.size === 0) backend.invalid('resource or service backend is required', '')
   if (backend.size > 1) backend.invalid('cannot set both resource and service backends', '')
+  else if (backend.has('resource')) checkResource(backend.at('resource'))
   if (backend.size !== 1 || !backend.has('service')) return
   const service = backend.at('service')
   const port = service.at('port')

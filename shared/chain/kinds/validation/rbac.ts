@@ -2,6 +2,7 @@ import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'
 import { dnsSubdomainErrors } from './names.ts'
 import { internal } from './printed.ts'
+import { checkSelector } from './selector.ts'
 
 const GROUP = 'rbac.authorization.k8s.io'
 
@@ -20,6 +21,12 @@ export const checkRole: KindCheck = (role) => {
     if (['apiGroups', 'resources', 'resourceNames'].some((name) => rule.has(name))) {
       urls.invalid('rules cannot apply to both regular resources and non-resource URLs')
     }
+  }
+  const selectors = role.at('aggregationRule').ifSet?.at('clusterRoleSelectors')
+  selectors?.require('at least one clusterRoleSelector required if aggregationRule is non-nil')
+  for (const selector of selectors?.items ?? []) {
+    if (!selector.passes(() => checkSelector(selector)))
+      selector.invalid('invalid label selector.', null)
   }
 }
 

@@ -60,7 +60,11 @@ export function checkPort(port: ObjectField): void {
 
 /** Older fields still take leading zeros and IPv4-mapped addresses, which CEL's parser does not. */
 export function isIp(text: string): boolean {
-  return parseIp(text.replace(/\b0+(?=\d)/g, '').replace(/ffff/gi, 'fffe')) instanceof Ip
+  return parseIp(withoutLeadingZeros(text).replace(/ffff/gi, 'fffe')) instanceof Ip
+}
+
+export function withoutLeadingZeros(address: string): string {
+  return address.replace(/\b0+(?=\d)/g, '')
 }
 
 export function isCidr(text: string): boolean {

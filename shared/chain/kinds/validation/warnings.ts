@@ -3,6 +3,7 @@ import { resourceText } from '../../status.ts'
 import { TEMPLATE_PATHS } from '../strategy/pod-spec.ts'
 import { secretWarnings } from './data.ts'
 import type { ObjectField } from './field.ts'
+import { CLASS_ANNOTATION } from './ingress.ts'
 import { STANDARD_FINALIZERS } from './metadata.ts'
 import { dnsLabelErrors } from './names.ts'
 import { byteWarnings, driverWarnings, podWarnings } from './pod/warnings.ts'
@@ -49,10 +50,11 @@ export function* warningsAbout(
 }
 
 function ingressClassWarnings(ingress: ObjectField): string[] {
-  const key = 'kubernetes.io/ingress.class'
-  const isAnnotated = ingress.at('metadata').at('annotations').key(key).isSet
+  const isAnnotated = ingress.at('metadata').at('annotations').key(CLASS_ANNOTATION).isSet
   if (!isAnnotated || ingress.at('spec').at('ingressClassName').isSet) return []
-  return [`annotation "${key}" is deprecated, please use 'spec.ingressClassName' instead`]
+  return [
+    `annotation "${CLASS_ANNOTATION}" is deprecated, please use 'spec.ingressClassName' instead`,
+  ]
 }
 
 function finalizerWarnings(finalizers: ObjectField, old: ObjectField): string[] {

@@ -94,3 +94,137 @@ a binding keeps its role:
   of: roleBinding
   update: { roleRef.name: edit }
   refused: cannot change roleRef
+a literal path of an Ingress is clean:
+  of: ingress
+  with: { spec.rules.0.http.paths.0.path: /a//b/.. }
+  refused: must not contain '//'
+a wildcard is the first label of a host:
+  of: ingress
+  with: { spec.tls.0.hosts: [a.*.example] }
+  refused: a wildcard DNS-1123 subdomain
+an Ingress has one class:
+  of: ingress
+  with: { metadata.annotations: { kubernetes.io/ingress.class: other } }
+  refused: must match `ingressClassName`
+an aggregated role selects others:
+  of: clusterRole
+  with: { aggregationRule: {} }
+  refused: at least one clusterRoleSelector
+an autoscaler has room between its bounds:
+  of: autoscaler
+  with: { spec.minReplicas: 9 }
+  refused: greater than or equal to `minReplicas`
+an autoscaler of v1 is validated as one of v2:
+  of: oldAutoscaler
+  with: { spec.targetCPUUtilizationPercentage: 0 }
+  refused: spec.metrics[0].resource.target.averageUtilization
+an autoscaler names the group of its target:
+  of: autoscaler
+  with: { spec.scaleTargetRef.apiVersion: v1 }
+  refused: must specify API group
+a ReplicationController has no group to name:
+  of: autoscaler
+  with: { spec.scaleTargetRef: { kind: ReplicationController, name: shop } }
+a metric has the source of its type:
+  of: autoscaler
+  with: { spec.metrics.0.type: Pods }
+  refused: must populate information
+a metric has one source:
+  of: autoscaler
+  with: { spec.metrics.2.resource.name: cpu }
+  refused: the given metric source only
+a resource has one target:
+  of: autoscaler
+  with: { spec.metrics.0.resource.target.averageValue: 1 }
+  refused: may not set both
+an external metric has one target:
+  of: autoscaler
+  with: { spec.metrics.4.external.target.averageValue: 1 }
+  refused: may not set both
+scaling looks back an hour at most:
+  of: autoscaler
+  with: { spec.behavior.scaleUp.stabilizationWindowSeconds: 3601 }
+  refused: less than or equal to 3600
+a disruption budget has one bound:
+  of: disruptionBudget
+  with: { spec.maxUnavailable: 0 }
+  refused: cannot be both set
+a disruption budget keeps at most all:
+  of: disruptionBudget
+  with: { spec.minAvailable: 101% }
+  refused: greater than 100%
+a range of ports goes up:
+  of: networkPolicy
+  with: { spec.ingress.0.ports.0.endPort: 79 }
+  refused: greater than or equal to `port`
+a named port starts no range:
+  of: networkPolicy
+  with: { spec.ingress.0.ports.0.port: http }
+  refused: non-numeric
+an exception lies inside its block:
+  of: networkPolicy
+  with: { spec.egress.0.to.0.ipBlock.except: [198.51.100.0/28] }
+  refused: strict subset
+an exception is smaller than its block:
+  of: networkPolicy
+  with: { spec.egress.0.to.0.ipBlock.except: [192.0.2.0/24] }
+  refused: strict subset
+a block is a peer of its own:
+  of: networkPolicy
+  with: { spec.egress.0.to.0.podSelector: {} }
+  refused: both ipBlock and another peer
+a quota limits known resources:
+  of: quota
+  with: { spec.hard.gpu: 1 }
+  refused: standard resource for quota
+a quota takes any qualified name:
+  of: quota
+  with: { spec.hard: { count/jobs.batch: 1, requests.example.com/gpu: 500m } }
+a quota counts whole objects:
+  of: quota
+  with: { spec.hard.pods: 500m }
+  refused: must be an integer
+a scope fits what is limited:
+  of: quota
+  with: { spec.hard.secrets: 1 }
+  refused: unsupported scope applied to resource
+scopes do not exclude each other:
+  of: quota
+  with: { spec.scopes: [Terminating, NotTerminating] }
+  refused: conflicting scopes
+only a class is selected by value:
+  of: quota
+  with: { spec.scopeSelector.matchExpressions.0.scopeName: Terminating }
+  refused: must be 'Exist
+a quota keeps its scopes:
+  of: quota
+  update: { spec.scopes: [NotBestEffort] }
+  refused: field is immutable
+a default lies within its limits:
+  of: limitRange
+  with: { spec.limits.0.default.cpu: 9 }
+  refused: default value 9 is greater than max value 4
+a ratio can be reached:
+  of: limitRange
+  with: { spec.limits.0.maxLimitRequestRatio.cpu: 50 }
+  refused: greater than max/min
+a Pod has no default limits:
+  of: limitRange
+  with: { spec.limits.0.type: Pod }
+  refused: may not be specified
+a device is requested as it is limited:
+  of: limitRange
+  with: { spec.limits.0.default: { a.io/gpu: 2 }, spec.limits.0.defaultRequest: { a.io/gpu: 1 } }
+  refused: must equal to defaultRequest
+the highest priorities are the system's:
+  of: priorityClass
+  with: { value: 1000000001 }
+  refused: maximum allowed value
+so are the names that say so:
+  of: priorityClass
+  with: { metadata.name: system-shop }
+  refused: reserved for system use
+a StorageClass keeps its parameters:
+  of: storageClass
+  update: { parameters.type: slow }
+  refused: updates to parameters are forbidden

@@ -222,6 +222,8 @@ ingress:
   kind: Ingress
   spec:
     ingressClassName: edge
+    defaultBackend: { resource: { apiGroup: example.com, kind: Bucket, name: shop } }
+    tls: [{ hosts: ["*.shop.example"], secretName: shop }]
     rules:
       - host: shop.example
         http:
@@ -296,3 +298,83 @@ signingRequest:
     usages: [client auth]
     request: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlHT01FSUNBUUF3RHpFTk1Bc0dBMVVFQXd3RWMyaHZjREFxTUFVR0F5dGxjQU1oQURlc2J4U2VlUjJ3VXRtVwpNUVZzVFhFdENlOVUyRzBiOW1PcjJxUllKRXNYb0FBd0JRWURLMlZ3QTBFQVFPOGx1RjVCMkp3SXFVSHVoSFg1CnZLbVZMN0RydmZVcEdPeFhQWTB1VCs5UEF0Ukp4MGUwMGpZZzRWL29PeDlieStnTUJ1M1BtNkc2ZjN0eUZVY3UKQmc9PQotLS0tLUVORCBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0K
 endpoints: { apiVersion: v1, kind: Endpoints }
+clusterRole:
+  apiVersion: rbac.authorization.k8s.io/v1
+  kind: ClusterRole
+  aggregationRule: { clusterRoleSelectors: [{ matchLabels: { app: shop } }] }
+autoscaler:
+  apiVersion: autoscaling/v2
+  kind: HorizontalPodAutoscaler
+  spec:
+    scaleTargetRef: &scaled { apiVersion: apps/v1, kind: Deployment, name: shop }
+    minReplicas: 2
+    maxReplicas: 5
+    metrics:
+      - type: Resource
+        resource: { name: cpu, target: { type: Utilization, averageUtilization: 70 } }
+      - type: ContainerResource
+        containerResource:
+          { name: cpu, container: shop, target: &average { type: AverageValue, averageValue: 1 } }
+      - type: Pods
+        pods: { metric: { name: orders }, target: *average }
+      - type: Object
+        object: { describedObject: { kind: Pod, name: a }, metric: { name: a }, target: *average }
+      - type: External
+        external: { metric: { name: queue }, target: { type: Value, value: 30 } }
+    behavior:
+      scaleDown:
+        stabilizationWindowSeconds: 60
+        selectPolicy: Min
+        policies: [{ type: Pods, value: 1, periodSeconds: 60 }]
+oldAutoscaler:
+  apiVersion: autoscaling/v1
+  kind: HorizontalPodAutoscaler
+  spec:
+    { scaleTargetRef: *scaled, minReplicas: 1, maxReplicas: 5, targetCPUUtilizationPercentage: 70 }
+disruptionBudget:
+  apiVersion: policy/v1
+  kind: PodDisruptionBudget
+  spec:
+    minAvailable: 50%
+    selector: { matchLabels: { app: shop } }
+    unhealthyPodEvictionPolicy: AlwaysAllow
+networkPolicy:
+  apiVersion: networking.k8s.io/v1
+  kind: NetworkPolicy
+  spec:
+    podSelector: { matchLabels: { app: shop } }
+    policyTypes: [Ingress, Egress]
+    ingress:
+      - ports: [{ protocol: TCP, port: 80, endPort: 90 }, { port: http }]
+        from: [{ podSelector: {}, namespaceSelector: { matchLabels: { team: shop } } }]
+    egress: [{ to: [{ ipBlock: { cidr: 192.0.2.0/24, except: [192.0.2.16/28] } }] }]
+priorityClass:
+  { apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, value: 10, preemptionPolicy: Never }
+storageClass:
+  apiVersion: storage.k8s.io/v1
+  kind: StorageClass
+  provisioner: example.com/disk
+  parameters: { type: fast }
+  reclaimPolicy: Retain
+  volumeBindingMode: WaitForFirstConsumer
+  allowedTopologies: [{ matchLabelExpressions: [{ key: zone, values: [a] }] }]
+quota:
+  apiVersion: v1
+  kind: ResourceQuota
+  spec:
+    hard: { pods: 10, cpu: 4 }
+    scopes: [Terminating]
+    scopeSelector: { matchExpressions: [{ scopeName: PriorityClass, operator: In, values: [low] }] }
+# Last, since once it is stored it applies to the other samples.
+limitRange:
+  apiVersion: v1
+  kind: LimitRange
+  spec:
+    limits:
+      - type: Container
+        min: { cpu: 100m }
+        defaultRequest: { cpu: 1 }
+        default: { cpu: 2 }
+        max: { cpu: 4 }
+        maxLimitRequestRatio: { cpu: 4 }
+      - { type: PersistentVolumeClaim, max: { storage: 1Ti } }
