@@ -29,5 +29,10 @@ function checkOf(resource: ServedResource): KindCheck | undefined {
   const { gvr, subresource } = resource
   if (subresource === 'scale') return (scale) => scale.at('spec').at('replicas').nonNegative()
   if (resource.kind.custom) return customCheck(resource)
-  return KIND_CHECKS[resourceText(gvr, subresource)]
+  const key = resourceText(gvr, subresource)
+  // A ServiceAccount has no rules of its own, and `validateConfiguration` has those of this group.
+  if (key === 'serviceaccounts' || gvr.group === 'admissionregistration.k8s.io') return undefined
+  const what = `${resource.kind.gvk.kind}${subresource && `'s ${subresource}`}`
+  const assumption = `the ${what} is valid: only its metadata and the types of its fields are checked`
+  return KIND_CHECKS[key] ?? ((_object, _old, context) => context.assume(assumption))
 }

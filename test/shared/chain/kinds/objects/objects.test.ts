@@ -84,6 +84,32 @@ describe('what depends on the cluster', () => {
     expect((await update(object, {})).verdict).toBe('admitted')
   })
 
+  test.each([
+    ['is taken by another Service', 'other', 30_080, 'provided port is already allocated'],
+    ['is free beside that of another Service', 'other', 30_081, ''],
+    ['is not taken by the Service itself', 'shop', 30_080, 'already exists'],
+  ])('a node port %s', async (_, holder, port, message) => {
+    const service = (name: string, nodePort: number) =>
+      edited(sample('loadBalancer', name), { 'spec.ports.0.nodePort': nodePort })
+    const { status } = await play([service(holder, 30_080)], { object: service('shop', port) })
+    expect(status.message).toMatch(message || /^$/)
+  })
+
+  test('two Services do not draw the same node port', async () => {
+    const first = await play([], { object: sample('loadBalancer', 'first') })
+    const second = await play([first.object!], { object: sample('loadBalancer', 'second') })
+    expect(second.verdict).toBe('admitted')
+  })
+
+  test.each([
+    ['endpoints', true],
+    ['serviceAccount', false],
+    ['autoscaler', false],
+  ])('that the sample %s is valid is an assumption: %s', async (of, isAssumed) => {
+    const { assumptions } = await outcomeOf({ of })
+    expect(assumptions.join().includes('is valid: only its metadata')).toBe(isAssumed)
+  })
+
   test('an object that is being deleted takes no new finalizer', async () => {
     const stored = edited(sample('configMap', 'shop'), {
       'metadata.deletionTimestamp': '2025-01-01T00:00:00Z',
