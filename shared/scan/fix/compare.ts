@@ -1,6 +1,6 @@
 import { objectText } from '../names.ts'
 import { API_SERVER, type ScanFinding, type ScannedObject, type ScanReport } from '../report.ts'
-import { grouped, overlapWith, pathKey, removesItem } from './edit.ts'
+import { grouped, overlapWith, pathKey } from './edit.ts'
 import type { WantedEdit } from './wanted.ts'
 
 function checkKey({ policy, binding, param, check, via, verdict }: ScanFinding): string {
@@ -14,20 +14,27 @@ export function newFindings(
   edits: readonly WantedEdit[],
 ): ScanFinding[] {
   const known = grouped(before.findings, checkKey)
-  const isEdited = overlapWith(edits.filter((edit) => !removesItem(edit)))
+  const present = grouped(after.findings, checkKey)
+  const isEdited = overlapWith(edits)
   return after.findings.filter((finding) => {
     const earlier = known.get(checkKey(finding))
     if (earlier === undefined) return !wasOutOfReach(finding, before)
     if (finding.waiver === undefined && earlier.every(({ waiver }) => waiver)) return true
+    // One stage of the API server can have several objections.
+    const hasGrown = (present.get(checkKey(finding))?.length ?? 0) > earlier.length
+    if (hasGrown && earlier.every(({ message }) => message !== finding.message)) return true
     const edited = edits.length === 0 ? [] : finding.fields.filter(isEdited)
     return edited.length > 0 && !edited.every(overlapWith(earlier.flatMap(({ fields }) => fields)))
   })
 }
 
-/** No policy is asked about an object that the API server itself has refused. */
-function wasOutOfReach({ policy }: ScanFinding, { findings, passed }: ScannedObject): boolean {
+/** A policy is not asked about what the API server has refused, nor about the Pods of a workload that it denies. */
+function wasOutOfReach({ policy, via }: ScanFinding, { findings, passed }: ScannedObject): boolean {
+  if (policy === API_SERVER) return false
+  const own = findings.filter((each) => each.policy === policy)
+  if (own.length > 0) return via !== undefined && own.every((each) => each.via !== via)
   const wasRefused = findings.some((each) => each.policy === API_SERVER && each.verdict === 'fail')
-  return wasRefused && !passed.includes(policy) && findings.every((each) => each.policy !== policy)
+  return wasRefused && !passed.includes(policy)
 }
 
 /** The edits whose field is still at fault for a check that asked for them. */
@@ -37,11 +44,8 @@ export function futileEdits(after: ScannedObject, edits: readonly WantedEdit[]):
       finding.fields.map(({ path }) => checkKey(finding) + pathKey(path)),
     ),
   )
-  // The index of a removed item now belongs to another.
-  return edits.filter(
-    (edit) =>
-      !removesItem(edit) &&
-      edit.findings.some((finding) => blamed.has(checkKey(finding) + pathKey(edit.path))),
+  return edits.filter((edit) =>
+    edit.findings.some((finding) => blamed.has(checkKey(finding) + pathKey(edit.path))),
   )
 }
 

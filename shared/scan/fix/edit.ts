@@ -32,11 +32,6 @@ export function overlapWith(
   return ({ path }) => around.has(pathKey(path)) || lineageKeys(path).some((key) => own.has(key))
 }
 
-/** Such an edit changes the paths of the items that follow. */
-export function removesItem({ path, fix }: FieldEdit): boolean {
-  return fix.type === 'remove' && typeof path.at(-1) === 'number'
-}
-
 export function grouped<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>()
   for (const item of items) {

@@ -1,14 +1,6 @@
 import type { ScannedObject } from '../report.ts'
 import { futileEdits, harmText, newFindings } from './compare.ts'
-import {
-  type FieldEdit,
-  grouped,
-  halves,
-  overlapWith,
-  pathKey,
-  patternKey,
-  removesItem,
-} from './edit.ts'
+import { type FieldEdit, grouped, halves, overlapWith, pathKey, patternKey } from './edit.ts'
 import { type WantedEdit, wantedEdits } from './wanted.ts'
 
 /** Why a batch of edits is taken back, and which of them the scan points at. */
@@ -38,7 +30,7 @@ export class Repair {
     if (this.batch.length > 0) return true
     if (this.#waiting.length === 0 && this.#needsPlan) {
       const edits = wantedEdits(object).filter(({ objection }) => objection === undefined)
-      this.#waiting = partition(edits, removesItem)
+      this.#waiting = [edits]
       this.#needsPlan = false
       this.#reasons.clear()
     }
@@ -71,7 +63,6 @@ export class Repair {
 
   keep(): void {
     this.fixed += this.batch.length
-    if (this.batch.some(removesItem)) this.#waiting = []
     this.batch = []
     this.#needsPlan = true
   }
@@ -86,19 +77,10 @@ export class Repair {
 
 /** Smaller batches to try, or none if every edit is known to be bad. */
 function narrowed(batch: readonly WantedEdit[], suspects: ReadonlySet<WantedEdit>): WantedEdit[][] {
-  const parts = partition(batch, (edit) => suspects.has(edit))
-  if (parts.length > 1) return parts
+  const others = batch.filter((edit) => !suspects.has(edit))
+  if (others.length > 0 && suspects.size > 0) return [others, [...suspects]]
   // A fix that is bad for one container tends to be bad for all of them.
   const alike = [...grouped(batch, ({ path }) => patternKey(path)).values()]
   if (alike.length > 1) return halves(alike).map((half) => half.flat())
   return suspects.size > 0 || batch.length === 1 ? [] : halves(batch)
-}
-
-function partition(
-  edits: readonly WantedEdit[],
-  comesLast: (edit: WantedEdit) => boolean,
-): WantedEdit[][] {
-  return [edits.filter((edit) => !comesLast(edit)), edits.filter(comesLast)].filter(
-    (part) => part.length > 0,
-  )
 }

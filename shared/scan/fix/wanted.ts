@@ -21,7 +21,7 @@ export function wantedEdits({ findings }: ScannedObject): WantedEdit[] {
       finding.fields.flatMap(({ path, fix, place }) => (fix ? { path, fix, place, finding } : [])),
     )
   const byPath = grouped(wishes, ({ path }) => pathKey(path))
-  return [...byPath].flatMap(([key, same]) => {
+  return [...byPath.values()].flatMap((same) => {
     const [first] = same
     // An edit of a parent settles everything inside it.
     if (!first || lineageKeys(first.path.slice(0, -1)).some((parent) => byPath.has(parent)))
@@ -31,9 +31,16 @@ export function wantedEdits({ findings }: ScannedObject): WantedEdit[] {
     const conflict =
       rival &&
       `${first.finding.policy} wants ${fixText(fix)}, but ${rival.finding.policy} wants ${fixText(rival.fix)}`
-    const objection = IDENTITY.has(key) ? 'that would make it another object' : conflict
+    const objection = objectionTo(first) ?? conflict
     return { path, fix, place, findings: same.map(({ finding }) => finding), objection }
   })
+}
+
+function objectionTo({ path, fix }: FieldEdit): string | undefined {
+  if (IDENTITY.has(pathKey(path))) return 'that would make it another object'
+  // The indices would shift, so the next scan could not confirm it.
+  const isItem = fix.type === 'remove' && typeof path.at(-1) === 'number'
+  return isItem ? 'list items are never removed' : undefined
 }
 
 function fixText(fix: FieldFix): string {
