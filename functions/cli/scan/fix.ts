@@ -24,10 +24,17 @@ export async function fixOnDisk(
   scan: (input: ScanInput) => Promise<ScanReport>,
 ): Promise<ScanOutcome> {
   const piped = new Set(input.files.filter(({ isPiped }) => isPiped).map(({ name }) => name))
-  const { changes, left, before, after } = await fixFiles(input, scan, (name) => !piped.has(name))
+  const { changes, left, leftBefore, before, after } = await fixFiles(
+    input,
+    scan,
+    (name) => !piped.has(name),
+  )
   if (flags.dryRun) {
     const { diff, notes } = diffOf(changes)
-    return { ...noted(input, before, [...left, ...notes, summary('would fix', changes)]), diff }
+    return {
+      ...noted(input, before, [...leftBefore, ...notes, summary('would fix', changes)]),
+      diff,
+    }
   }
   const { saved, faults } = await saveAll(io, changes)
   const texts = new Map(saved.map((change) => [change.name, change.after]))

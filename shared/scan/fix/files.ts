@@ -3,7 +3,7 @@ import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { fieldText } from '../names.ts'
 import type { ScanReport } from '../report.ts'
-import { grouped } from './edit.ts'
+import { grouped, pathKey } from './edit.ts'
 import { Repair } from './repair.ts'
 import { isTemplateFile } from './text/templates.ts'
 import { Trials } from './trials.ts'
@@ -14,6 +14,8 @@ export interface FixedFiles {
   changes: { name: string; before: string; after: string; fixed: number }[]
   /** The fixes that were not applied, and why. Places are those of the fixed files. */
   left: InputFault[]
+  /** The same, placed in the files as they were given. */
+  leftBefore: InputFault[]
   before: ScanReport
   after: ScanReport
 }
@@ -28,7 +30,7 @@ export async function fixFiles(
   if (before.unlisted > 0) {
     const message =
       'nothing is fixed: the scan is too large to check fixes; fix fewer files at a time'
-    return { changes: [], left: [{ message }], before, after: before }
+    return { changes: [], left: [{ message }], leftBefore: [{ message }], before, after: before }
   }
   const closed = new Map(input.files.map((file) => [file.name, whyClosed(file, mayEdit)]))
   const repairs = before.objects.map((_, index) => new Repair(index))
@@ -45,14 +47,15 @@ export async function fixFiles(
     const fixed = (byFile.get(name) ?? []).reduce((sum, repair) => sum + repair.fixed, 0)
     return edited === text ? [] : { name, before: text, after: edited, fixed }
   })
-  const left = [...byFile].flatMap(([name, inFile]) => {
-    const faults = inFile.flatMap((repair) => leftOf(repair, after))
-    const why = closed.get(name)
-    return why && faults[0]
-      ? { message: `the file is not fixed: ${why}`, place: faults[0].place }
-      : faults
-  })
-  return { changes, left, before, after }
+  const leftIn = (placed: ScanReport) =>
+    [...byFile].flatMap(([name, inFile]) => {
+      const faults = inFile.flatMap((repair) => leftOf(repair, after, placed))
+      const why = closed.get(name)
+      return why && faults[0]
+        ? { message: `the file is not fixed: ${why}`, place: faults[0].place }
+        : faults
+    })
+  return { changes, left: leftIn(after), leftBefore: leftIn(before), before, after }
 }
 
 function whyClosed(
@@ -75,13 +78,19 @@ function withFiles(input: ScanInput, files: readonly ScanFile[]): ScanInput {
   return { ...input, files, policies }
 }
 
-function leftOf(repair: Repair, report: ScanReport): InputFault[] {
-  const object = report.objects[repair.index]
-  return (object ? wantedEdits(object) : []).map((edit) => {
+function leftOf(repair: Repair, after: ScanReport, placed: ScanReport): InputFault[] {
+  const [object, shown] = [after.objects[repair.index], placed.objects[repair.index]]
+  const edits = object ? wantedEdits(object) : []
+  if (shown === undefined || edits.length === 0) return []
+  const places = new Map(wantedEdits(shown).map(({ path, place }) => [pathKey(path), place]))
+  return edits.map((edit) => {
     const why =
       edit.objection ??
       repair.whyLeft(edit) ??
       `it was not confirmed within ${MAX_FIX_SCANS} scans; try again with fewer files`
-    return { message: `${fieldText(edit.path)} is not fixed: ${why}`, place: edit.place }
+    return {
+      message: `${fieldText(edit.path)} is not fixed: ${why}`,
+      place: places.get(pathKey(edit.path)) ?? shown.place,
+    }
   })
 }
