@@ -87,7 +87,7 @@ function* manifestsOf(input: ScanInput, remarks: ScanRemarks) {
 }
 
 function waiversOf(
-  { baseline, files }: ScanInput,
+  { baseline, files, skipKinds }: ScanInput,
   cluster: ScanCluster,
   now: number,
 ): Promise<Waivers> {
@@ -97,6 +97,7 @@ function waiversOf(
     baseline,
     policies: cluster.knownPolicies,
     isApplied: (policy) => applied.has(policy),
+    isJudged: (object) => !isOfKinds({ object }, skipKinds),
     files: files.map(({ name }) => name),
     now,
     minor: cluster.chain.cluster.minor,

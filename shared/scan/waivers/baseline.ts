@@ -29,7 +29,7 @@ export interface BaselineEntry
 }
 
 /** By file, then by object. */
-type Entries = Record<string, Record<string, BaselineEntry[]>>
+export type BaselineEntries = Record<string, Record<string, BaselineEntry[]>>
 
 const entry = object({
   policy: required(text),
@@ -59,6 +59,12 @@ export function fileKey(name: string): string {
 export function objectKey({ apiVersion, kind, namespace, name }: WaivedObject): string {
   const [group, version] = apiVersion.split('/')
   return objectText({ kind: version === undefined ? kind : `${kind}.${group}`, namespace, name })
+}
+
+/** The type in a key, with an arbitrary version. */
+export function typeInKey(key: string): Pick<WaivedObject, 'apiVersion' | 'kind'> {
+  const [, kind = '', group] = /^([^. ]*)(?:\.(\S+))?/.exec(key) ?? []
+  return { kind, apiVersion: group === undefined ? 'v1' : `${group}/v1` }
 }
 
 /** Sorted JSON with one finding on each line. Throws `CONFIG_INVALID` if the report leaves objects out. */
@@ -101,14 +107,14 @@ function block(items: string[], depth: number): string {
 }
 
 /** A baseline with a fault has no entries. */
-export function readBaseline(file: ScanFile): { entries: Entries; faults: InputFault[] } {
+export function readBaseline(file: ScanFile): { entries: BaselineEntries; faults: InputFault[] } {
   const read = entriesOf(file.text.replace(/^\ufeff/, ''))
   if (typeof read !== 'string') return { entries: read, faults: [] }
   const place = { file: file.name, line: 1, column: 1 }
   return { entries: {}, faults: [{ message: `the baseline cannot be used: ${read}`, place }] }
 }
 
-function entriesOf(json: string): Entries | string {
+function entriesOf(json: string): BaselineEntries | string {
   let value: unknown
   try {
     value = parseJson(json)

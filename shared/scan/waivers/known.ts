@@ -1,41 +1,67 @@
 import type { ScanFile } from '../input.ts'
-import type { FindingWaiver, ScanFinding } from '../report.ts'
-import { type BaselineEntry, entryOf, fileKey, objectKey, readBaseline } from './baseline.ts'
-import { staleNotice, type WaiverScope, type WaiverSource } from './source.ts'
+import { objectText } from '../names.ts'
+import type { FindingWaiver, ScanFinding, ScanNotice } from '../report.ts'
+import {
+  type BaselineEntries,
+  type BaselineEntry,
+  entryOf,
+  fileKey,
+  objectKey,
+  readBaseline,
+  typeInKey,
+} from './baseline.ts'
+import { staleNotice, type WaivedObject, type WaiverScope, type WaiverSource } from './source.ts'
 
 const WAIVER: FindingWaiver = { by: 'baseline', reason: 'listed in the baseline' }
 
 /** The findings that a baseline lists for the scanned files. */
 export function baselineWaivers(file: ScanFile, scope: WaiverScope): WaiverSource {
   const { entries, faults } = readBaseline(file)
-  const scanned = new Set(scope.files.map(fileKey))
-  const off = new Set(
-    scope.policies.map(({ name }) => name).filter((name) => !scope.isApplied(name)),
-  )
-  const known = new Map<string, KnownFindings>()
-  for (const [name, objects] of Object.entries(entries)) {
-    if (!scanned.has(name)) continue
-    for (const [object, listed] of Object.entries(objects)) {
-      known.set(
-        `${object} in ${name}`,
-        new KnownFindings(listed.filter(({ policy }) => !off.has(policy))),
-      )
-    }
-  }
+  const known = new Map(withinScope(entries, scope))
+  const unjudged = new Set<WaivedObject>()
   return {
-    open(_manifest, object) {
+    open(_manifest, object, asked) {
       const findings = known.get(`${objectKey(object)} in ${fileKey(object.place.file)}`)
-      return findings && ((finding) => (findings.take(finding) ? WAIVER : undefined))
+      if (findings === undefined) return undefined
+      return (finding) => {
+        if (!findings.take(finding)) return undefined
+        if (asked === undefined) unjudged.add(object)
+        return WAIVER
+      }
     },
     finish() {
-      const notices = [...known].flatMap(([where, findings]) => {
+      const stale = [...known].flatMap(([where, findings]) => {
         const policies = findings.unmatched().join(', ')
         const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again`
         return policies === '' ? [] : staleNotice(message, { file: file.name, line: 1, column: 1 })
       })
-      return { faults, notices }
+      return { faults, notices: [...[...unjudged].map(unjudgedNotice), ...stale] }
     },
   }
+}
+
+/** Entries that this scan cannot meet must not be called stale. */
+function* withinScope(
+  entries: BaselineEntries,
+  scope: WaiverScope,
+): Generator<[string, KnownFindings]> {
+  const off = new Set(
+    scope.policies.map(({ name }) => name).filter((name) => !scope.isApplied(name)),
+  )
+  for (const file of scope.files.map(fileKey)) {
+    for (const [object, listed] of Object.entries(entries[file] ?? {})) {
+      if (scope.isJudged?.(typeInKey(object)) === false) continue
+      yield [
+        `${object} in ${file}`,
+        new KnownFindings(listed.filter(({ policy }) => !off.has(policy))),
+      ]
+    }
+  }
+}
+
+function unjudgedNotice(object: WaivedObject): ScanNotice {
+  const message = `no policy has judged ${objectText(object)}: the API server refuses it first, which the baseline waives`
+  return { type: 'uncovered-file', message, place: object.place }
 }
 
 /** The entries of one object. Each listed field excuses one field of one finding. */

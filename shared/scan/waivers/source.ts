@@ -20,6 +20,8 @@ export interface WaiverScope {
   policies: readonly ScanPolicy[]
   isApplied(policy: string): boolean
   files: readonly string[]
+  /** False for a kind that the scan leaves out. */
+  isJudged?(type: Pick<ScannedObject, 'apiVersion' | 'kind'>): boolean
   /** Epoch milliseconds. */
   now: number
   minor: number
