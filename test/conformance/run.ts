@@ -7,6 +7,7 @@ import { runKyvernoCli } from './kyverno-cli.ts'
 import { runNotation } from './notation.ts'
 import { runScanDefaults } from './scan-defaults.ts'
 import { runScanFields } from './scan-fields.ts'
+import { runScanFixes } from './scan-fixes.ts'
 import { runScanLeaks, runScanLibrary, runScanWholeLibrary } from './scan-library.ts'
 import { runScanRules, runScanWithheld } from './scan-rules.ts'
 import { runSigstoreBundles } from './signatures.ts'
@@ -39,6 +40,7 @@ const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>
   'scan: cases.jsonl': runScanRules,
   'scan: cluster withheld': runScanWithheld,
   'scan: fields at fault': runScanFields,
+  'scan: fixes': runScanFixes,
 }
 /** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20
