@@ -1,0 +1,48 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { expect, onTestFinished, test } from 'vitest'
+import { unifiedDiff } from '#shared/scan/fix/diff.ts'
+
+const MANY = ['a\nb\nc\n---\n'.repeat(600), 'a\nb\nnew\nc\n---\n'.repeat(600)] as const
+
+test('equal texts have no diff', () => {
+  expect(unifiedDiff('app.yaml', 'a\n', 'a\n')).toBe('')
+})
+
+test('a change has three lines of context', () => {
+  expect(unifiedDiff('./app.yaml', '1\n2\n3\n4\n5\n', '1\n2\n3\n4\nx\n')).toBe(
+    '--- a/app.yaml\n+++ b/app.yaml\n@@ -2,4 +2,4 @@\n 2\n 3\n 4\n-5\n+x\n',
+  )
+})
+
+test('many changes in a repetitive file show as no more than they are', () => {
+  expect(
+    unifiedDiff('app.yaml', ...MANY)
+      .match(/^[+-].*/gm)
+      ?.slice(2),
+  ).toEqual(Array(600).fill('+new'))
+})
+
+test('git applies the diffs, whatever the names and line ends', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'diff-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const text = fc.string({
+    unit: fc.constantFrom('a\n', 'b\r\n', '\n', '-- c\n', '\ufeff', 'd', '\r'),
+    maxLength: 30,
+    size: 'max',
+  })
+  const names = ['app', 'my app', 'é', 'a"b\tc']
+  const files = [MANY, ...fc.sample(fc.tuple(text, text), { seed: 1, numRuns: 60 })].map(
+    ([before, after], index) => ({ name: `${names[index % names.length]}${index}`, before, after }),
+  )
+  for (const { name, before } of files) writeFileSync(join(folder, name), before)
+  const input = files.map(({ name, before, after }) => unifiedDiff(name, before, after)).join('')
+  execFileSync('git', ['-c', 'core.autocrlf=false', 'apply', '--whitespace=nowarn'], {
+    cwd: folder,
+    input,
+  })
+  for (const { name, after } of files) expect(readFileSync(join(folder, name), 'utf8')).toBe(after)
+})

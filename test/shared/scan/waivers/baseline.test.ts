@@ -1,0 +1,97 @@
+import { expect, test } from 'vitest'
+import type { ScanReport } from '#shared/scan/report.ts'
+import { baselineText } from '#shared/scan/waivers/baseline.ts'
+import { contextPolicy, podText } from '../pods.ts'
+import { binding, policy, scanned } from '../scanned.ts'
+
+const user = contextPolicy('user', 'runAsUser', 7)
+const POLICIES = [user, binding('user'), policy('always', 'true')]
+const [GOOD, BAD] = ['runAsUser: 7', 'runAsUser: 0']
+const POD = podText('web', [BAD, BAD])
+const FIELD = '"spec.containers[*].securityContext.runAsUser"'
+const TEXT = `{
+  "format": "countersign.dev/baseline/v1",
+  "files": {
+    "app.yaml": {
+      "Pod default/web": [
+        {"policy":"user","check":"validations[0]","binding":"user","verdict":"fail","fields":[${FIELD},${FIELD}]}
+      ]
+    }
+  }
+}
+`
+
+const using = (text: string) => ({ baseline: { name: 'baseline.json', text } })
+const staleIn = ({ notices }: ScanReport) => notices.filter(({ type }) => type === 'stale-waiver')
+
+test.each([{}, using(TEXT)])('a baseline holds neither lines nor messages (%#)', async (more) => {
+  expect(baselineText(await scanned(POD, POLICIES, more))).toBe(TEXT)
+})
+
+test('the order of the input does not change it', async () => {
+  const one = await scanned({ a: `${POD}---\n${podText('db')}`, b: podText('b') }, POLICIES)
+  const other = await scanned({ b: podText('b'), a: `${podText('db')}---\n${POD}` }, POLICIES)
+  expect(baselineText(one)).toBe(baselineText(other))
+})
+
+test.each([
+  ['moved lines and containers are known', `\n\n${podText('web', [GOOD, BAD, BAD])}`, {}, 0, 0],
+  [
+    'a Windows checkout reads it',
+    { '.\\app.yaml': POD },
+    using(`\ufeff${TEXT.replaceAll('\n', '\r\n')}`),
+    0,
+    0,
+  ],
+  ['a further container is new', podText('web', [BAD, BAD, BAD]), {}, 1, 0],
+  ['a further object is new', `${POD}---\n${podText('db', [BAD])}`, {}, 1, 0],
+  ['another file is new, and one not scanned is not stale', { 'b.yaml': POD }, {}, 1, 0],
+  ['a warning that became a failure is new', POD, using(TEXT.replace('fail', 'warn')), 1, 1],
+  ['a fixed container is stale', podText('web', [GOOD, BAD]), {}, 0, 1],
+  ['a deleted object is stale', podText('db', [GOOD]), {}, 0, 1],
+  ['a skipped policy is not stale', POD, { skip: ['user'] }, 0, 0],
+  [
+    'a skipped kind is not stale',
+    `${POD}---\n{apiVersion: v1, kind: Secret, metadata: {name: a}}`,
+    { skipKinds: ['Pod'] },
+    0,
+    0,
+  ],
+])('%s', async (_, texts, more, exitCode, stale) => {
+  const report = await scanned(texts, POLICIES, { ...using(TEXT), ...more })
+  expect([report.exitCode, staleIn(report).length]).toEqual([exitCode, stale])
+})
+
+test('unknown and excepted findings are not recorded', async () => {
+  const report = await scanned(`# countersign-ignore user until=2027-01-01 why\n${POD}`, [
+    user,
+    policy('who', "request.userInfo.username == 'ann'"),
+  ])
+  expect(report.counts).toMatchObject({ unknown: 1, waived: 1 })
+  expect(JSON.parse(baselineText(report)).files).toEqual({})
+  expect(() => baselineText({ ...report, unlisted: 1 })).toThrow('too large for a baseline')
+})
+
+test('a known refusal that keeps an object from the policies is told', async () => {
+  const text = podText('web', ['runAsUser: root'])
+  const { notices } = await scanned(
+    text,
+    POLICIES,
+    using(baselineText(await scanned(text, POLICIES))),
+  )
+  expect(notices.map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('no policy has judged Pod default/web'),
+  )
+})
+
+test.each([
+  ['a merge conflict', TEXT.replace('  "files"', '<<<<<<<'), 'line 3'],
+  ['another format', TEXT.replace('v1', 'v2'), 'its format is not'],
+  ['an unknown verdict', TEXT.replace('fail', 'unknown'), 'Unsupported value'],
+])('a baseline with %s waives nothing', async (_, text, why) => {
+  expect(await scanned(POD, POLICIES, using(text))).toMatchObject({
+    exitCode: 2,
+    counts: { waived: 0 },
+    faults: [{ message: expect.stringContaining(why), place: { file: 'baseline.json' } }],
+  })
+})
