@@ -9,10 +9,6 @@ export interface WantedEdit extends FieldEdit {
   objection: string | undefined
 }
 
-const IDENTITY: ReadonlySet<string> = new Set(
-  [[], ['apiVersion'], ['kind'], ['metadata', 'name'], ['metadata', 'namespace']].map(pathKey),
-)
-
 /** One edit for each field that has a fix in a finding that counts. */
 export function wantedEdits({ findings }: ScannedObject): WantedEdit[] {
   const wishes = findings
@@ -37,7 +33,6 @@ export function wantedEdits({ findings }: ScannedObject): WantedEdit[] {
 }
 
 function objectionTo({ path, fix }: FieldEdit): string | undefined {
-  if (IDENTITY.has(pathKey(path))) return 'that would make it another object'
   // The indices would shift, so the next scan could not confirm it.
   const isItem = fix.type === 'remove' && typeof path.at(-1) === 'number'
   return isItem ? 'list items are never removed' : undefined

@@ -112,7 +112,7 @@ test.each([
     'user wants 7, but v wants 8',
   ],
   ['another policy would fail', POD, [user, contextPolicy('v', 'runAsUser', 0)], 'new finding (v:'],
-  ['it would be renamed', POD, [policy('name', "object.metadata.name == 'db'")], 'another object'],
+  ['it would be renamed', POD, [policy('name', "object.metadata.name == 'db'")], ''],
   ['it is a Helm template', POD.replace('web:1', '"{{ .Values.image }}"'), [user], 'is a template'],
   ['it holds an action', POD.replace('web:1', '"{{ image }}"'), [user], 'template actions'],
   ['it is a ytt template', `#@ load("a", "b")\n${POD}`, [user], 'is a template'],

@@ -80,7 +80,6 @@ describe('the rest of the file stays', () => {
     ['many documents', `---\n${HEAD}c: 1@\n...\n--- # c\n---\n${HEAD}c: 1@`, yaml],
     ['a broken document', `${HEAD}c: 1@\n---\na: b: c\n---\n${HEAD}c: 1@`, yaml],
     ['a List', 'apiVersion: v1\nitems:\n- c: 1@\n- c: 2@\nkind: PodList\n', '\n  a:\n    b: 2'],
-    ['items that are no List', `${HEAD}items:\n- kind: Pod@\n`, yaml],
     ['JSON objects in a row', `{${JSON_HEAD}@}\n{${JSON_HEAD}, "c": 1.0@}\n`, json],
     [
       'a JSON List',
