@@ -1,5 +1,5 @@
 import type { JsonValue } from '../../json.ts'
-import { isPolicyKind, POLICY_GROUP } from '../../policy/document/kinds.ts'
+import { isPolicyKind, isTypo, POLICY_GROUP } from '../../policy/document/kinds.ts'
 import type { Path } from '../../policy/document/shape.ts'
 import { fieldAt, stringAt } from '../fields.ts'
 import type { InputFault, InputObject, InputPlace } from '../source.ts'
@@ -44,4 +44,9 @@ export function isImagePolicy({ object }: InputObject): boolean {
     stringAt(object, 'apiVersion').startsWith(`${POLICY_GROUP}/`) &&
     (isPolicyKind(kind) || kind === 'PolicyException')
   )
+}
+
+/** As `isImagePolicy`, but also with a misspelt kind or group, which the policy loader refuses. */
+export function resemblesImagePolicy({ object }: InputObject): boolean {
+  return isTypo(stringAt(object, 'kind'), stringAt(object, 'apiVersion').split('/')[0])
 }

@@ -62,7 +62,7 @@ function isDocumentKind(kind: string): kind is DocumentKind {
 }
 
 /** True for a loadable kind that is misspelt, in the wrong case, or in the wrong group. */
-function isTypo(kind: string, group: string | undefined): boolean {
+export function isTypo(kind: string, group: string | undefined): boolean {
   if (kind === 'PolicyException' && group === OLD_GROUP) return false
   return KINDS.some((ours) => isNear(ours.toLowerCase(), kind.toLowerCase()))
 }

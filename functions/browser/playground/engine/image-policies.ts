@@ -1,5 +1,5 @@
 import type { HookCall } from '#shared/chain/answerer.ts'
-import { isImagePolicy } from '#shared/chain/input/objects.ts'
+import { isImagePolicy, resemblesImagePolicy } from '#shared/chain/input/objects.ts'
 import type { SimulationInput } from '#shared/chain/input/options.ts'
 import { TYPES_MINOR } from '#shared/chain/kinds/load.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
@@ -24,7 +24,8 @@ export async function loadImagePolicies(
   objects: readonly InputObject[],
   { minor = TYPES_MINOR, namespace = 'default' }: Pick<SimulationInput, 'minor' | 'namespace'>,
 ): Promise<ImagePolicies> {
-  if (!objects.some(isImagePolicy)) return { policies: [], cluster: objects, faults: [], notes: [] }
+  if (!objects.some(resemblesImagePolicy))
+    return { policies: [], cluster: objects, faults: [], notes: [] }
   const options = { ...STAND_IN_SETTINGS, ignoreOtherKinds: true, defaultNamespace: namespace }
   const { policies, faults, warnings } = await loadPolicies(files, options)
   const generated = await generateWebhooks(policies, {
