@@ -29,6 +29,8 @@ const TESTS_ONLY = ['re2js']
 /** Where the playground's scripts start. The command line bundles them by their paths. */
 const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `functions/browser/playground/${name}.ts`)
 
+const MODULE_ENTRY = 'functions/public/countersign.ts'
+
 const isOurs = (name: string) => /^(shared|functions)\//.test(name)
 
 describe('architecture', () => {
@@ -62,8 +64,11 @@ describe('architecture', () => {
     expect(circlesOf(imports)).toEqual([])
   })
 
-  test('every published file is used by a function, the command line or the playground', () => {
-    const used = reachableFrom([...entries, ...BROWSER_ENTRIES, 'functions/cli/main.ts'], imports)
+  test('every published file is used by a function, the command line, the module or the playground', () => {
+    const used = reachableFrom(
+      [...entries, ...BROWSER_ENTRIES, MODULE_ENTRY, 'functions/cli/main.ts'],
+      imports,
+    )
     expect(files.filter((file) => !used.has(file))).toEqual([])
   })
 

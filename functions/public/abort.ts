@@ -1,0 +1,33 @@
+/** How long work goes on before the event loop gets a turn: what browsers call a long task. */
+const SLICE_MS = 50
+
+/**
+ * Runs work that awaits `checkpoint` now and then. Rejects with the signal's reason, even while the
+ * work waits for a caller's function.
+ */
+export async function abortable<Result>(
+  signal: AbortSignal | undefined,
+  work: (checkpoint?: () => Promise<void>) => Promise<Result>,
+): Promise<Result> {
+  if (signal === undefined) return work()
+  signal.throwIfAborted()
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason)
+    signal.addEventListener('abort', abort, { once: true })
+    work(checkpointOf(signal))
+      .finally(() => signal.removeEventListener('abort', abort))
+      .then(resolve, reject)
+  })
+}
+
+/** Awaiting promises alone would never let the timer or the click run that aborts the signal. */
+function checkpointOf(signal: AbortSignal): () => Promise<void> {
+  let pauseAt = 0
+  return async () => {
+    if (performance.now() >= pauseAt) {
+      await new Promise((resolve) => setTimeout(resolve))
+      pauseAt = performance.now() + SLICE_MS
+    }
+    signal.throwIfAborted()
+  }
+}
