@@ -1,5 +1,6 @@
 // Prepares a checkout: installs the locked dependencies and rebuilds `dist`. Silent and fast when
-// both are up to date. `--no-build` stops after the dependencies.
+// both are up to date. `--no-build` stops after the dependencies. `--prepare` also builds the module,
+// for npm's script of that name: the only one that runs in an install from git, as by pre-commit.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
@@ -44,7 +45,9 @@ function install() {
   const installed = path.join(root, 'node_modules/.package-lock.json')
   if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(lockFile).mtimeMs) {
     console.error('Installing dependencies, once …')
-    const args = ['ci', '--no-audit', '--no-fund', '--loglevel=error']
+    // Within `npm install --global` or `--omit=dev`, those settings are inherited.
+    const here = ['--global=false', `--prefix=${root}`, '--include=dev']
+    const args = ['ci', ...here, '--no-audit', '--no-fund', '--loglevel=error']
     const npm = process.env.npm_execpath
     if (npm?.endsWith('.js')) run(process.execPath, [npm, ...args])
     else run('npm', args)
@@ -72,18 +75,26 @@ function sourceFiles(where) {
     .flatMap((entry) => sourceFiles(path.join(where, entry.name)))
 }
 
-function buildIfNeeded() {
-  const stamp = path.join(root, 'dist/.built')
+function buildIfNeeded(script, folder) {
+  const stamp = path.join(root, folder, '.built')
   const state = SOURCES.flatMap(sourceFiles)
     .sort()
     .map((file) => `${file} ${statSync(path.join(root, file)).mtimeMs}`)
   const now = hashOf(...state, read(path.join(root, 'node_modules/.countersign-lock')))
   if (read(stamp) === now) return
-  console.error('Building …')
-  run(process.execPath, [path.join(root, 'infra/build.mjs')])
+  console.error(`Building ${folder} …`)
+  run(process.execPath, [path.join(root, script)])
   writeFileSync(stamp, now)
 }
 
+const has = (name) => existsSync(path.join(root, 'node_modules', name))
+const isPreparing = process.argv.includes('--prepare')
+const caller = isPreparing ? process.env.npm_command : undefined
+const isJustInstalled = caller === 'install' && has('esbuild')
+// `npm ci` is what `install` itself runs, and without the devDependencies nothing can be built.
+if (caller === 'ci' || (isJustInstalled && !has('typescript'))) process.exit()
+
 checkNode()
-install()
-if (!process.argv.includes('--no-build')) buildIfNeeded()
+if (!isJustInstalled) install()
+if (!process.argv.includes('--no-build')) buildIfNeeded('infra/build.mjs', 'dist')
+if (isPreparing) buildIfNeeded('infra/module.mjs', 'dist/module')

@@ -1,0 +1,27 @@
+export const policy = (expression: string) => `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: frozen}
+spec:
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}
+  validations:
+    - {expression: "${expression}", message: settings must be frozen}
+    - {expression: "namespaceObject.metadata.labels.stage == 'prod'"}
+`
+
+export const settings = (immutable: boolean) => `apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings, namespace: shop}
+immutable: ${immutable} # on purpose
+`
+
+/** A repository that passes, and only because all three files are read. */
+export const PASSING = {
+  'policies/frozen.yaml': policy('object.immutable == true'),
+  'deploy/namespace.yaml':
+    'apiVersion: v1\nkind: Namespace\nmetadata: {name: shop, labels: {stage: prod}}\n',
+  'deploy/my settings.yaml': settings(true),
+}
+
+export const BREACH = { 'deploy/my settings.yaml': settings(false) }
