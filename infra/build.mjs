@@ -1,5 +1,6 @@
-// Bundles the TypeScript sources, since nothing here runs them as they are: the command line into dist/cli, bench, conformance and generator,
-// and then, through the command line, the functions with the example config. `--budgets` is handed on to `countersign build`.
+// Bundles the TypeScript sources, since nothing here runs them as they are: the command line, bench,
+// conformance and generator, and then the functions with the example config. `--cli`
+// stops after the command line, and needs no devDependencies. `--budgets` goes to `countersign build`.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { chmod, rm } from 'node:fs/promises'
@@ -9,6 +10,7 @@ import { build } from 'esbuild'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const dist = path.join(root, 'dist')
+const isCliOnly = process.argv.includes('--cli')
 
 /**
  * Programs by output path. Dependencies stay external: they are installed beside dist, both in a
@@ -21,7 +23,7 @@ const programs = [
   { source: 'test/generator/main.ts', out: 'generator/generate' },
 ]
 
-for (const { source, out } of programs) {
+for (const { source, out } of isCliOnly ? programs.slice(0, 1) : programs) {
   const folder = path.join(dist, path.dirname(out))
   await rm(folder, { recursive: true, force: true })
   if (!existsSync(path.join(root, source))) continue
@@ -44,6 +46,7 @@ for (const { source, out } of programs) {
 
 // `npm link` sets this mode only once, and every build writes the file anew.
 await chmod(path.join(dist, 'cli/countersign.mjs'), 0o755)
+if (isCliOnly) process.exit()
 
 const args = [
   'build',

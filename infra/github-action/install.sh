@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# Builds the command from the sources around this action, which are those of the ref that the
+# workflow names. Once per job and ref, and in a copy, because they may be part of the workspace.
+set -euo pipefail
+
+if ! node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || (a == 20 && b >= 19) ? 0 : 1)'; then
+  echo '::error title=Countersign::Node 20.19 or newer is needed: run actions/setup-node first'
+  exit 2
+fi
+
+cd "$GITHUB_ACTION_PATH/../.."
+copy=$RUNNER_TEMP/countersign-$(pwd | cksum | cut -d ' ' -f 1)
+if [ ! -f "$copy/built" ]; then
+  mkdir -p "$copy/infra"
+  cp -R package.json package-lock.json tsconfig.json functions shared "$copy"
+  cp infra/*.mjs infra/countersign.schema.json "$copy/infra"
+  cd "$copy"
+  npm ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
+  node infra/build.mjs --cli
+  touch built
+fi
+echo "program=$copy/dist/cli/countersign.mjs" >>"$GITHUB_OUTPUT"
