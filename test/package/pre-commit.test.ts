@@ -1,0 +1,89 @@
+import { readFileSync } from 'node:fs'
+import { beforeAll, expect, test } from 'vitest'
+import { succeeded } from '#test/cluster/parts/workspace.ts'
+import { BREACH, PASSING, policy, settings } from './manifests.ts'
+import { copySources, recipe, Scratch, scratch } from './scratch.ts'
+
+type Changes = Record<string, string | null>
+
+const ours = scratch()
+const home = scratch()
+const env = { PRE_COMMIT_HOME: home.path('cache') }
+const OTHER_YAML = { 'mkdocs.yml': 'site_name: Shop\n' }
+let documented: string
+
+function commit(repository: Scratch, changes: Changes = {}) {
+  repository.write(changes).output('git', 'add', '--all')
+  return repository.run('git', ['commit', '--quiet', '--message=change'], env)
+}
+
+/** A repository that passes, with the hook installed. */
+function hooked(config: string): Scratch {
+  const repository = new Scratch(home.folder, 'my shop-')
+  repository.output('git', 'init')
+  succeeded(commit(repository, { ...PASSING, '.pre-commit-config.yaml': config }))
+  succeeded(repository.run('pre-commit', ['install', '--install-hooks'], env))
+  return repository
+}
+
+beforeAll(() => {
+  copySources(ours)
+  ours.output('git', 'init')
+  succeeded(commit(ours))
+  documented = recipe('pre-commit')
+    .replace(/https:\S+/, ours.folder)
+    .replace('COMMIT', ours.output('git', 'rev-parse', 'HEAD'))
+  hooked(documented)
+})
+
+test.each<[string, Changes, string]>([
+  [
+    'a manifest whose Namespace is in another file',
+    { 'deploy/my settings.yaml': `${settings(true)}data: {}\n` },
+    'Passed',
+  ],
+  ['a manifest that breaks a policy', BREACH, 'settings must be frozen'],
+  [
+    'a policy that the manifests obey',
+    { 'policies/frozen.yaml': policy('has(object.immutable)') },
+    'Passed',
+  ],
+  [
+    'a policy that an untouched manifest breaks',
+    { 'policies/frozen.yaml': policy('false') },
+    'my settings.yaml',
+  ],
+  ['YAML that is no manifest', OTHER_YAML, 'Passed'],
+  [
+    'the removal of a Namespace that a verdict needs',
+    { 'deploy/namespace.yaml': null },
+    'exit code: 2',
+  ],
+])('a commit of only %s is judged with the rest', (_, changes, said) => {
+  const { code, stderr } = commit(hooked(documented), changes)
+  expect(stderr).toContain(said)
+  expect(code).toBe(said === 'Passed' ? 0 : 1)
+})
+
+test('without args it scans the repository, and passes over other YAML', () => {
+  const repository = hooked(documented.replace(/ +args:.*/, ''))
+  succeeded(commit(repository, OTHER_YAML))
+  expect(commit(repository, BREACH).code).toBe(1)
+})
+
+test('a fix that is not staged does not count', () => {
+  const repository = hooked(documented).write(BREACH)
+  repository.output('git', 'add', '--all')
+  const { stderr } = repository.write(PASSING).run('git', ['commit', '--message=change'], env)
+  expect(stderr).toContain('settings must be frozen')
+})
+
+test('countersign-fix edits the file and stops the commit, which then passes', () => {
+  const repository = hooked(documented.replace('countersign-scan', 'countersign-fix'))
+  expect(commit(repository, { ...BREACH, ...OTHER_YAML })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('files were modified by this hook'),
+  })
+  expect(readFileSync(repository.path('deploy/my settings.yaml'), 'utf8')).toBe(settings(true))
+  expect(commit(repository).code).toBe(0)
+})
