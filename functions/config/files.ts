@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import path from 'node:path'
 import type { Config } from '#functions/deployment/config.ts'
 import { readText } from '#functions/disk/read.ts'
@@ -6,21 +5,12 @@ import { located, locatedFault, readYaml, type YamlFile } from '#functions/disk/
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { withAuthorities } from './cluster-ca.ts'
+import { DEFAULT_CONFIG } from './default-path.ts'
 import { configNotes } from './notes.ts'
 import { parseConfig } from './parse.ts'
 import { withBundleKey } from './policy-bundle-key.ts'
 import { type PolicySettings, policyOptionsOf, settingsBesideFaults } from './policy-settings.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
-
-/** Where the config is when `--config` is not given: in a checkout, or where `countersign init` writes it. */
-export function defaultConfig(exists: (file: string) => boolean): string {
-  const usual = 'infra/countersign.yaml'
-  const own = 'countersign.yaml'
-  return exists(own) && !exists(usual) ? own : usual
-}
-
-/** The default config path for the working directory at start-up. */
-export const DEFAULT_CONFIG = defaultConfig(existsSync)
 
 /** A config together with the contents of the files it refers to. */
 export interface ConfigFiles {

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { Command } from 'commander'
-import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
 import { knownFileReason } from '#functions/disk/file-reason.ts'
 import { makeFolder, missingFolders, removeAll } from '#functions/disk/write.ts'

@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { Command } from 'commander'
-import { DEFAULT_CONFIG, readConfig } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
+import { readConfig } from '#functions/config/files.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { writeWhole } from '#functions/disk/write.ts'

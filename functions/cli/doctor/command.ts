@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls'
 import { Command } from 'commander'
-import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { policiesOf } from '#functions/deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import {
   type ConfigFiles,
-  DEFAULT_CONFIG,
   readConfig,
   readConfigYaml,
   readPolicySettings,

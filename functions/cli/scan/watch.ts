@@ -1,4 +1,4 @@
-import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { ExitCode } from '../common/io.ts'
 import { printError } from '../common/output.ts'

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import { refuseOverwrite } from '#functions/disk/overwrite.ts'
 import { writeWhole } from '#functions/disk/write.ts'
 import type { Answerer } from '#shared/chain/answerer.ts'

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { Command, Option } from 'commander'
-import { type ConfigFiles, DEFAULT_CONFIG, readConfig } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
+import { type ConfigFiles, readConfig } from '#functions/config/files.ts'
 import { loadTrust } from '#functions/config/trust/store.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { FetchPort } from '#shared/ports.ts'

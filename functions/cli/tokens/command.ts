@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import { isAlias, isMap, isNode, isSeq, type Node, visit, type YAMLMap } from 'yaml'
-import { checkConfig, DEFAULT_CONFIG, readConfigYaml } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
+import { checkConfig, readConfigYaml } from '#functions/config/files.ts'
 import { CLUSTER_NAME } from '#functions/config/schema/cluster.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
-import { checkConfig, DEFAULT_CONFIG, readConfigYaml } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
+import { checkConfig, readConfigYaml } from '#functions/config/files.ts'
 import {
   authoritiesOf,
   changesOf,

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import { AdmissionError, unreachable } from '#shared/errors.ts'
 import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '../common/io.ts'

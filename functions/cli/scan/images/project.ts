@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { DEFAULT_CONFIG } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
 import type { Io } from '../../common/io.ts'
 import type { OpenedImages, ScanImageOptions } from './types.ts'
 

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
-import { DEFAULT_CONFIG, readConfig } from '#functions/config/files.ts'
+import { DEFAULT_CONFIG } from '#functions/config/default-path.ts'
+import { readConfig } from '#functions/config/files.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
