@@ -1,3 +1,5 @@
+import path from 'node:path'
+import { IGNORE_FILE } from './sources/exclusions.ts'
 import { refuseOverwrite } from '#functions/disk/overwrite.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { MANIFEST_NAME, readInput } from '../common/input.ts'
@@ -7,7 +9,7 @@ import type { OpenedImages } from './images/types.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
 import { libraryPaths } from './library/source.ts'
 import { SourceGatherer } from './sources/gather.ts'
-import { diskPath, isStream, statIfThere } from './sources/paths.ts'
+import { diskPath, isStream, realPath, statIfThere } from './sources/paths.ts'
 
 /** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
 export async function readScanInput(
@@ -26,9 +28,11 @@ export async function readScanInput(
   } = flags
   const used = [project.paths, libraryPaths(library), registry].flat()
   const reserved = used.concat(baseline)
-  for (const each of reserved) watch?.tree(each, (name) => MANIFEST_NAME.test(name))
   // The shell may have redirected the report into the folder that is scanned.
   const outputs = [...writtenBy(job), '/dev/stdout', '/dev/stderr']
+  const written = outputs.map((file) => path.basename(realPath(file)))
+  for (const each of reserved)
+    watch?.tree(each, (name) => MANIFEST_NAME.test(name) && !written.includes(name))
   const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
   const found = await gatherer.gather({ files: paths, policies, old })
   const libraries = await librariesOf(job)
@@ -60,7 +64,7 @@ function writtenBy({ targets, flags }: ScanJob): string[] {
 async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promise<void> {
   const { baseline, writeBaseline } = job.flags
   const written = writtenBy(job)
-  await refuseOverwrite(written, [...inputs, '/dev/stdin'])
+  await refuseOverwrite(written, [...inputs, IGNORE_FILE, '/dev/stdin'])
   // Only a new baseline may replace the old one.
   const reports = written.filter((file) => file !== writeBaseline)
   if (baseline !== undefined) await refuseOverwrite(reports, [baseline])

@@ -76,7 +76,7 @@ export class SourceGatherer {
       const text = this.#reader.file(file)
       if (text === undefined) return []
       const isNeeded = root.type === 'file' && role !== 'files'
-      const isLeftOut = isNeeded ? this.#isEmpty(file, text) : this.#isOther(file, text)
+      const isLeftOut = isNeeded ? this.#isEmpty(file, text) : this.#isOther(file, text, root)
       return isLeftOut ? [] : [{ name: file.name, text }]
     })
   }
@@ -102,7 +102,8 @@ export class SourceGatherer {
             name === IGNORE_FILE || (wants(name) && !this.#outputs.has(path.join(real, name))),
         ),
     })
-    if (files.length === 0 && !(hasExcluded && role === 'files')) {
+    const isTold = this.omissions.isUnreadable(root.name) || (hasExcluded && role === 'files')
+    if (files.length === 0 && !isTold) {
       const lack = root.type === 'glob' ? 'matches no file' : 'has no .yaml, .yml or .json file'
       this.omissions.fault(`${root.typed} ${lack}${hasExcluded ? ' that is not excluded' : ''}`)
     }
@@ -132,10 +133,12 @@ export class SourceGatherer {
   }
 
   /** An output that holds manifests stays an input, and so is not overwritten. */
-  #isOther({ name, real }: DiskPath, text: string): boolean {
+  #isOther({ name, real }: DiskPath, text: string, root: SourceRoot): boolean {
+    // A hidden folder that the command line names is a folder like any other.
+    const telling = root.type === 'file' ? name : path.posix.basename(name)
     if (this.#outputs.has(real) && !hasManifests(text))
       this.omissions.pass('used by the scan', name)
-    else if (!isToolFile(name, text)) return false
+    else if (!isToolFile(telling, text)) return false
     else if (KUSTOMIZATION.test(name))
       this.omissions.pass('not built: pipe kustomize build for that', name)
     else this.omissions.pass('not manifests', name)

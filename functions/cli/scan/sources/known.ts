@@ -7,7 +7,7 @@ export const KUSTOMIZATION = named('kustomization')
 
 /** Files that usually hold the settings of a tool. */
 const TOOL_FILE = named(
-  'Chart|requirements|([^/]*[-_.])?values([-_.][^/]*)?|helmfile|artifacthub-(repo|pkg)',
+  'requirements|([^/]*[-_.])?values([-_.][^/]*)?|helmfile|artifacthub-(repo|pkg)',
   'kustomization|kustomizeconfig|skaffold|kind([-_.][^/]*)?|catalog-info',
   'countersign|(countersign|kyverno|chainsaw)-test',
   'package|package-lock|npm-shrinkwrap|pnpm-(lock|workspace)|[jt]sconfig[^/]*|biome|deno|composer',
@@ -27,6 +27,7 @@ const REPORT_GROUP = /\b(wgpolicyk8s|openreports)\.io\//
 
 /** The name alone does not decide: Flux keeps real objects in kustomization.yaml. */
 export function isToolFile(name: string, text: string): boolean {
+  if (path.posix.basename(name) === 'Chart.yaml') return true
   const isLikely = TOOL_FILE.test(name) || (HIDDEN.test(name) && !path.isAbsolute(name))
   return isLikely && apiVersionsIn(text).every((each) => TOOL_GROUP.test(each))
 }
@@ -41,8 +42,8 @@ function apiVersionsIn(text: string): string[] {
   if (!text.includes('apiVersion')) return []
   try {
     const values = [JSON.parse(text)].flat()
-    return values.flatMap(({ apiVersion, kind }) =>
-      apiVersion && kind ? [String(apiVersion)] : [],
+    return values.flatMap(({ apiVersion }) =>
+      apiVersion ? [String(apiVersion)] : [],
     )
   } catch {
     return text.split(/^---(?: +[!&]\S*)*/m).flatMap(apiVersionOfDocument)
@@ -52,10 +53,8 @@ function apiVersionsIn(text: string): string[] {
 function apiVersionOfDocument(document: string): string[] {
   const [, indent = '', first] = /^( *)([^\s#])/m.exec(document) ?? []
   const start = first === '{' ? '' : `^ {${indent.length}}`
-  const field = (key: string) =>
-    new RegExp(`${start}["']?${key}["']? *:[\\s"']*([\\w./-]*)`, 'm').exec(document)?.[1]
-  const apiVersion = field('apiVersion')
-  return apiVersion === undefined || field('kind') === undefined ? [] : [apiVersion]
+  const line = new RegExp(`${start}["']?apiVersion["']? *:[\\s"']*([\\w./-]*)`, 'm')
+  return line.exec(document)?.slice(1) ?? []
 }
 
 /** The folder of the Helm chart that renders this file, if it is a template. */

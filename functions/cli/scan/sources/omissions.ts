@@ -14,6 +14,7 @@ type Reason =
 /** Everything that was met and is not scanned. */
 export class Omissions {
   readonly #faults = new Set<string>()
+  readonly #unreadable = new Set<string>()
   readonly #passed = new Map<Reason, Set<string>>()
 
   /** Notes what is left out on purpose. */
@@ -25,7 +26,12 @@ export class Omissions {
     this.#faults.add(message)
   }
 
+  isUnreadable(name: string): boolean {
+    return this.#unreadable.has(name)
+  }
+
   unreadable(name: string, thrown: unknown): void {
+    this.#unreadable.add(name)
     this.fault(`cannot read ${name}: ${fileReason(thrown)}`)
   }
 

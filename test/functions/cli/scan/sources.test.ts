@@ -80,6 +80,7 @@ describe('input that cannot be used', () => {
     ['huge.yaml', 'cannot read huge.yaml: one scan reads at most 400 MiB'],
     ['-p empty.yaml', 'empty.yaml is empty'],
     ['-', 'STDIN is empty'],
+    ['.deploy', expect.stringContaining('not a Kubernetes object')],
     [
       'stray.yaml',
       expect.stringMatching(/^not a Kubernetes object.*--exclude.*countersignignore$/),
@@ -90,6 +91,7 @@ describe('input that cannot be used', () => {
       'docs/notes.txt': '',
       'latin.yaml': Buffer.from(good(), 'latin1'),
       'huge.yaml': '',
+      '.deploy/a.yaml': 'kind: Pod',
       'empty.yaml': '\n',
       'stray.yaml': 'colour: red',
     })
@@ -140,6 +142,7 @@ describe('files that are no manifests', () => {
   test.each([
     ['values.yaml', `# values\n---\n${bad()}`],
     ['kustomization.yaml', `${TOOLS['kustomization.yaml']}\n---\n${bad()}`],
+    ['values.yaml', bad().replace('kind', 'knid')],
     ['.rendered.yaml', '{apiVersion: v1, kind: ConfigMap}'],
     ['compose.json', '{"apiVersion": "v1", "kind": "ConfigMap"}'],
     ['compose.json', '[{"apiVersion": "v1", "kind": "ConfigMap"}]'],
