@@ -76,7 +76,9 @@ export class DiskWatch {
 
   #open(folder: string) {
     // A folder that is moved or removed reports its own name.
-    const tests: NameTest[] = [(name) => name === path.basename(folder) && !existsSync(path.join(folder, name))]
+    const tests: NameTest[] = [
+      (name) => name === path.basename(folder) && !existsSync(path.join(folder, name)),
+    ]
     const soon = () => {
       this.#timer ??= setTimeout(this.#settle, SETTLE_MS)
     }

@@ -1,5 +1,4 @@
 import path from 'node:path'
-import { IGNORE_FILE } from './sources/exclusions.ts'
 import { refuseOverwrite } from '#functions/disk/overwrite.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { MANIFEST_NAME, readInput } from '../common/input.ts'
@@ -8,6 +7,7 @@ import { minorOf } from '../webhooks/version.ts'
 import type { OpenedImages } from './images/types.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
 import { libraryPaths } from './library/source.ts'
+import { IGNORE_FILE } from './sources/exclusions.ts'
 import { SourceGatherer } from './sources/gather.ts'
 import { diskPath, isStream, realPath, statIfThere } from './sources/paths.ts'
 
@@ -64,7 +64,9 @@ function writtenBy({ targets, flags }: ScanJob): string[] {
 async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promise<void> {
   const { baseline, writeBaseline } = job.flags
   const written = writtenBy(job)
-  await refuseOverwrite(written, [...inputs, IGNORE_FILE, '/dev/stdin'])
+  // A file that is not there was not read, and looking at thousands of inputs takes time.
+  const atRisk = written.some(statIfThere) ? inputs : []
+  await refuseOverwrite(written, [...atRisk, IGNORE_FILE, '/dev/stdin'])
   // Only a new baseline may replace the old one.
   const reports = written.filter((file) => file !== writeBaseline)
   if (baseline !== undefined) await refuseOverwrite(reports, [baseline])

@@ -1,20 +1,24 @@
-import { expect, afterAll, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { bad, good, POLICY } from '#test/functions/cli/scan/samples.ts'
 
-  const workspace = new Workspace()
-  afterAll(() => workspace.close())
-  workspace.write('policy.yaml', POLICY)
-  workspace.write('good.yaml', good())
-  workspace.write('bad', bad('piped'))
-  workspace.write('many', Array.from({ length: 2000 }, (_, at) => bad(`a${at}`)).join('---\n'))
+const workspace = new Workspace()
+afterAll(() => workspace.close())
+workspace.write('policy.yaml', POLICY)
+workspace.write('good.yaml', good())
+workspace.write('bad', bad('piped'))
+workspace.write('many', Array.from({ length: 2000 }, (_, at) => bad(`a${at}`)).join('---\n'))
 
 /** Runs a script in which `scan` is the built command, in a folder that passes. */
 function bash(script: string) {
   const scan = 'scan() { exec "$NODE" "$ROOT/dist/cli/countersign.mjs" scan -p policy.yaml "$@"; }'
   const env = { NODE: process.execPath, ROOT }
-  return workspace.run('bash', ['-o', 'pipefail', '-c', `exec 2>&1\nrm -f idle in in.yaml out\n${scan}\n${script}`], { env })
+  return workspace.run(
+    'bash',
+    ['-o', 'pipefail', '-c', `exec 2>&1\nrm -f idle in in.yaml out\n${scan}\n${script}`],
+    { env },
+  )
 }
 
 test.each([

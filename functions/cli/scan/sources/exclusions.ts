@@ -66,6 +66,7 @@ function rulesOf(folder: string, patterns: string | string[]): Rules {
 
 /** Patterns cannot lead upward, so a path outside the folder is named from the parent of both. */
 function nameFrom(folder: string, file: string): string {
+  if (file.startsWith(folder + path.sep)) return withSlashes(file.slice(folder.length + 1))
   return withSlashes(path.relative(folder, file)).replace(/^(\.\.(\/|$))+/, '')
 }
 
@@ -73,5 +74,7 @@ function nameFrom(folder: string, file: string): string {
 function anchored(pattern: string): string {
   const folder = path.dirname(pattern.replace(/\*.*/, '*'))
   const isAbsolute = path.isAbsolute(pattern) && folder !== '/' && existsSync(folder)
-  return isAbsolute || /^\.\.?[\\/]/.test(pattern) ? `/${nameFrom('.', pattern)}` : pattern
+  return isAbsolute || /^\.\.?[\\/]/.test(pattern)
+    ? `/${nameFrom(path.resolve(), path.resolve(pattern))}`
+    : pattern
 }

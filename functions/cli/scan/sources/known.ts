@@ -42,9 +42,7 @@ function apiVersionsIn(text: string): string[] {
   if (!text.includes('apiVersion')) return []
   try {
     const values = [JSON.parse(text)].flat()
-    return values.flatMap(({ apiVersion }) =>
-      apiVersion ? [String(apiVersion)] : [],
-    )
+    return values.flatMap(({ apiVersion }) => (apiVersion ? [String(apiVersion)] : []))
   } catch {
     return text.split(/^---(?: +[!&]\S*)*/m).flatMap(apiVersionOfDocument)
   }
@@ -59,6 +57,7 @@ function apiVersionOfDocument(document: string): string[] {
 
 /** The folder of the Helm chart that renders this file, if it is a template. */
 export function chartOf(absolute: string): string | undefined {
+  if (!absolute.includes('templates')) return undefined
   for (const { index } of absolute.matchAll(/[\\/]templates[\\/]/g)) {
     const folder = absolute.slice(0, index)
     if (isChart(folder)) return outermost(folder)

@@ -1,4 +1,4 @@
-import { createReadStream, readFileSync, statSync } from 'node:fs'
+import { closeSync, createReadStream, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
 import { decodeText } from '#functions/disk/encoding.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan-command.ts'
 import { MIB } from '#shared/limits/units.ts'
@@ -11,6 +11,7 @@ import type { DiskPath } from './paths.ts'
 export class SourceReader {
   readonly #io: Io
   readonly #omissions: Omissions
+  readonly #buffer = Buffer.allocUnsafe(MIB)
   #bytesLeft = MAX_SCAN_BYTES
 
   constructor(io: Io, omissions: Omissions) {
@@ -20,8 +21,7 @@ export class SourceReader {
 
   file({ name, real }: DiskPath): string | undefined {
     try {
-      if (statSync(real).size > this.#bytesLeft) throw new RangeError()
-      return this.#text(readFileSync(real))
+      return this.#text(this.#bytesOf(real))
     } catch (thrown) {
       return this.#failed(name, thrown)
     }
@@ -36,7 +36,24 @@ export class SourceReader {
     }
   }
 
+  /** Most files fit the one buffer, which saves asking for their size. Valid until the next call. */
+  #bytesOf(file: string): Uint8Array {
+    const descriptor = openSync(file, 'r')
+    try {
+      for (let size = 0; size < this.#buffer.length; ) {
+        const more = readSync(descriptor, this.#buffer, size, this.#buffer.length - size, size)
+        if (more === 0) return this.#buffer.subarray(0, size)
+        size += more
+      }
+      if (fstatSync(descriptor).size > this.#bytesLeft) throw new RangeError()
+      return readFileSync(descriptor)
+    } finally {
+      closeSync(descriptor)
+    }
+  }
+
   #text(bytes: Uint8Array): string {
+    if (bytes.length > this.#bytesLeft) throw new RangeError()
     this.#bytesLeft -= bytes.length
     return decodeText(bytes)
   }

@@ -1,13 +1,6 @@
 import path from 'node:path'
 import { MANIFEST_NAME, STDIN } from '../../common/input.ts'
-import {
-  type DiskPath,
-  diskPath,
-  isStream,
-  
-  statIfThere,
-  withSlashes,
-} from './paths.ts'
+import { type DiskPath, diskPath, isStream, statIfThere, withSlashes } from './paths.ts'
 
 /** One path of the command line. For a glob, the folder before its first wildcard. */
 export interface SourceRoot extends DiskPath {

@@ -49,7 +49,11 @@ describe('paths', () => {
   })
 
   test.each(['app', 'app/**'])('"%s" follows links, once and never in a circle', async (line) => {
-    const { report } = folderWith({ 'app/z.yaml': good('z'), 'base/y.yaml': good('base'), [A]: bad() })
+    const { report } = folderWith({
+      'app/z.yaml': good('z'),
+      'base/y.yaml': good('base'),
+      [A]: bad(),
+    })
     const links = {
       'a.yaml': 'z.yaml',
       base: '../base',
@@ -60,6 +64,11 @@ describe('paths', () => {
     }
     for (const [name, target] of Object.entries(links)) symlinkSync(target, `app/${name}`)
     expect(await report(line)).toMatchObject({ code: 0, files: ['app/z.yaml', 'app/base/y.yaml'] })
+  })
+
+  test('a large file is read from its start to its end', async () => {
+    const text = good().replace('metadata', `#${'x'.repeat(2 ** 20)}\nmetadata`)
+    expect(await folderWith({ [A]: text }).report('')).toMatchObject({ code: 0 })
   })
 
   test.each(ENCODINGS)('%s is read', async (_, encode) => {
