@@ -16,7 +16,7 @@ import { startRelay } from './relay.ts'
 
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
-  /^(countersign (init|lint|build|bundle|webhooks|test|simulate|cel|tokens)|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
+  /^(countersign (init|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens)|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
 /** Pages that test/cluster/getting-started.test.ts follows. */
 const WALK_THROUGHS = ['README.md', 'docs/getting-started.md']
 
