@@ -7,13 +7,14 @@ import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { CLI_OPTIONS } from './cli.mjs'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const dist = path.join(root, 'dist')
 const isCliOnly = process.argv.includes('--cli')
 
 /**
- * Programs by output path. Dependencies stay external: they are installed beside dist, both in a
+ * Programs by output path. Most dependencies stay external: they are installed beside dist, both in a
  * checkout and in the published package.
  */
 const programs = [
@@ -39,7 +40,7 @@ for (const { source, out } of isCliOnly ? programs.slice(0, 1) : programs) {
     format: 'esm',
     outExtension: { '.js': '.mjs' },
     chunkNames: '[name]-[hash]',
-    banner: out.startsWith('cli/') ? { js: '#!/usr/bin/env node' } : {},
+    ...(out.startsWith('cli/') && CLI_OPTIONS),
     logLevel: 'warning',
   })
 }
