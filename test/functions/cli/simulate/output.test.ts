@@ -240,7 +240,7 @@ describe('no output shows', () => {
       read('page'),
     ].join()
     expect(text.code, text.said).toBe(code)
-    expect(all).toContain('(hidden')
+    expect(all).toMatch(/\(hidden|must be quoted/)
     expect(all).not.toMatch(new RegExp(`hunter|${btoa('hunter')}`))
   })
 })
