@@ -1,4 +1,4 @@
-import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../json.ts'
 
 // Readers for objects of any kind. As in Go, a missing field reads as its type's zero value.
 
@@ -41,10 +41,16 @@ type Fields = Readonly<Record<string, JsonValue | undefined>>
 
 /** A shallow copy with these fields set; `undefined` removes one. */
 export function withFields(object: JsonObject, fields: Fields): JsonObject {
-  const entries = Object.entries({ ...object, ...fields })
-  return Object.fromEntries(
-    entries.filter((entry): entry is [string, JsonValue] => entry[1] !== undefined),
-  )
+  const copy: JsonObject = {}
+  for (const key of Object.keys(object)) {
+    const value = Object.hasOwn(fields, key) ? fields[key] : object[key]
+    if (value !== undefined) setOwn(copy, key, value)
+  }
+  for (const key of Object.keys(fields)) {
+    const value = fields[key]
+    if (value !== undefined) setOwn(copy, key, value)
+  }
+  return copy
 }
 
 export function withMetadata(object: JsonObject, fields: Fields): JsonObject {

@@ -20,8 +20,10 @@ export function generatedUid(source: Random): string {
 }
 
 function drawn(alphabet: string, length: number, source: Random): string {
-  const draw = () => alphabet.charAt(Math.floor(source.random() * alphabet.length))
-  return Array.from({ length }, draw).join('')
+  let text = ''
+  for (let count = 0; count < length; count++)
+    text += alphabet.charAt(Math.floor(source.random() * alphabet.length))
+  return text
 }
 
 /** RFC 3339 has four digits for the year, while a grace period may be any number. */

@@ -11,7 +11,7 @@ export interface EvaluateOptions {
   /** Shared by several evaluations; the run stops as soon as it is exceeded. */
   budget?: Budget
   /** The cost limit of this run alone. Defaults to the API server's per-call limit. */
-  limit?: number
+  limit?: number | undefined
 }
 
 /** The keys of a JSON map larger than this are cached for the run. */

@@ -45,11 +45,12 @@ export class Program {
    * Evaluates a policy variable for the run `parent`, and charges its cost to that run's budget.
    */
   evaluateFor(parent: Frame, activation: Activation): RunResult & { pending: boolean } {
-    const { limit: _, ...options } = parent.options
+    const { limit } = parent.options
+    const options = limit === undefined ? parent.options : { ...parent.options, limit: undefined }
     const frame = new Frame(activation, this.#slots, options)
     const outcome = this.#run(frame, true)
     parent.chargeBudget(outcome.cost)
-    return { ...outcome, pending: frame.pending }
+    return Object.assign(outcome, { pending: frame.pending })
   }
 
   #run(frame: Frame, nested = false): RunResult {

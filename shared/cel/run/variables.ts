@@ -22,14 +22,14 @@ interface Memo {
 export class Variables extends LazyMap {
   /** Cost of all variables evaluated so far. */
   cost = 0
-  readonly #programs: ReadonlyMap<string, NamedProgram>
+  readonly #programs = new Map<string, NamedProgram>()
   readonly #activation: Activation
   readonly #memos = new Map<string, Memo>()
 
   /** `activation` is what the variables themselves see; `variables` is added to it. */
   constructor(programs: readonly NamedProgram[], activation: Activation) {
     super()
-    this.#programs = new Map(programs.map((each) => [each.name, each]))
+    for (const each of programs) this.#programs.set(each.name, each)
     this.#activation = { ...activation, variables: this }
   }
 

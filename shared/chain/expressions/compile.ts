@@ -18,6 +18,7 @@ export interface AdmissionExpression {
   /** `spec.validations[1].expression`. */
   path: string
   source: string
+  readsManagedFields: boolean
   /** An expression with a fault keeps its object from being stored. */
   program: Program | { fault: string }
 }
@@ -75,9 +76,10 @@ export function compileExpression(
 ): AdmissionExpression {
   const { path, text: source } = field
   const made = programOf(source, target, rules)
-  if ('evaluate' in made) return { name, path, source, program: made }
+  const readsManagedFields = source.includes('managedFields')
+  if ('evaluate' in made) return { name, path, source, readsManagedFields, program: made }
   field.errors.push({ path, ...made })
-  return { name, path, source, program: { fault: made.detail ?? made.type } }
+  return { name, path, source, readsManagedFields, program: { fault: made.detail ?? made.type } }
 }
 
 function programOf(

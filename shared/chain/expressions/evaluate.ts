@@ -97,8 +97,11 @@ export class Evaluator {
     }
   }
 
-  #trace({ name, path, source: expression }: AdmissionExpression, result: RunResult): void {
-    if (expression.includes('managedFields')) {
+  #trace(
+    { name, path, source: expression, readsManagedFields }: AdmissionExpression,
+    result: RunResult,
+  ): void {
+    if (readsManagedFields) {
       this.#context.assume(
         'no result depends on metadata.managedFields, which an expression reads but which are not simulated',
       )

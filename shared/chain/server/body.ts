@@ -1,5 +1,5 @@
 import { utf8 } from '../../bytes.ts'
-import { type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
+import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 import { MAX_SERVER_BODY_BYTES } from '../../limits/api-server.ts'
 import { typeMetaOf } from '../api-version.ts'
 import { DecodeError } from '../catalog.ts'
@@ -9,8 +9,19 @@ import type { RoutedRequest } from './route.ts'
 
 /** True if a value takes more than `limit` bytes as JSON. */
 export function isLargerThan(value: JsonValue, limit: number): boolean {
+  if (sizeBound(value) <= limit) return false
   const text = stringifyJson(value)
   return text.length * 3 > limit && utf8(text).length > limit
+}
+
+/** Far cheaper than encoding. An escaped character takes six bytes, a 64-bit number fewer than 32. */
+function sizeBound(value: JsonValue | undefined): number {
+  if (typeof value === 'string') return 6 * value.length + 3
+  let size = 32
+  if (Array.isArray(value)) for (const item of value) size += sizeBound(item)
+  else if (isJsonObject(value))
+    for (const key in value) size += sizeBound(key) + sizeBound(value[key])
+  return size
 }
 
 export function entityTooLarge(cause: string): StatusError {

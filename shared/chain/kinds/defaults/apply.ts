@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../../json.ts'
+import { withFields } from '../../fields.ts'
 import { isEmpty, type ValueRewrite } from '../go/decode.ts'
 import type { GoField, GoType } from '../go/types.ts'
 import { CORE_DEFAULTS } from './core.ts'
@@ -42,11 +43,13 @@ function filled(
   defaults: JsonObject,
   fields: ReadonlyMap<string, GoField>,
 ): JsonObject {
-  const unset: JsonObject = {}
-  for (const [name, value] of Object.entries(defaults)) {
+  let copy: JsonObject | undefined
+  for (const name of Object.keys(defaults)) {
     const field = fields.get(name)
     if (field === undefined) throw new TypeError(`a default names the unknown field ${name}`)
-    if (isEmpty(field, struct[name] ?? null)) unset[name] = value
+    if (!isEmpty(field, struct[name] ?? null)) continue
+    copy ??= withFields(struct, {})
+    copy[name] = defaults[name] ?? null
   }
-  return Object.keys(unset).length === 0 ? struct : { ...struct, ...unset }
+  return copy ?? struct
 }

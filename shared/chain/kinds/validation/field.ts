@@ -1,7 +1,7 @@
-import { isJsonEqual, isJsonObject, type JsonValue } from '../../../json.ts'
+import { getOwn, isJsonEqual, isJsonObject, type JsonValue } from '../../../json.ts'
 import { MAX_FIELD_ERRORS } from '../../../limits/validation.ts'
 import type { ChainContext } from '../../context.ts'
-import { fieldAt, listAt, stringAt, stringsAt } from '../../fields.ts'
+import { listAt, stringAt, stringsAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { printed, quoted } from './printed.ts'
 
@@ -66,16 +66,20 @@ export class ObjectField {
   /** A member of a struct. The API server reports a few under another name than they have. */
   at(name: string, reportedAs = name): ObjectField {
     const path = this.path === '' ? reportedAs : `${this.path}.${reportedAs}`
-    return new ObjectField(fieldAt(this.value, name), path, this.errors)
+    return new ObjectField(this.#member(name), path, this.errors)
   }
 
   /** The value of a map's key. */
   key(key: string): ObjectField {
-    return new ObjectField(fieldAt(this.value, key), `${this.path}[${key}]`, this.errors)
+    return new ObjectField(this.#member(key), `${this.path}[${key}]`, this.errors)
   }
 
   has(name: string): boolean {
-    return (fieldAt(this.value, name) ?? null) !== null
+    return (this.#member(name) ?? null) !== null
+  }
+
+  #member(name: string): JsonValue | undefined {
+    return isJsonObject(this.value) ? getOwn(this.value, name) : undefined
   }
 
   /** The distinct texts that the items of a list have in one member. */
