@@ -3,6 +3,7 @@ import { celReport, printCel } from './cel.ts'
 import { growthFault, growthRows } from './growth.ts'
 import { print } from './measure.ts'
 import { printRegex, regexReport } from './regex.ts'
+import { printScan } from './scan.ts'
 import { signatureFault, signatureRows } from './signature.ts'
 
 // Speed as ratios within one run; absolute figures depend on the machine and on what else it does. Exit 1 when a target is missed.
@@ -19,3 +20,4 @@ for (const fault of [growthFault(growth), signatureFault(signatures)]) {
 }
 if (!printCel(await celReport())) process.exitCode = 1
 if (!printRegex(regexReport())) process.exitCode = 1
+if (!printScan()) process.exitCode = 1

@@ -85,7 +85,7 @@ export function geometricMean(values: readonly number[]): number {
   return values.length === 0 ? 0 : Math.exp(sum / values.length)
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0
 }
 

@@ -1,0 +1,115 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { fleetManifests, fleetPolicies } from '#test/shared/scan/fleet.ts'
+import { yamlOf } from '#test/shared/scan/scanned.ts'
+import { median } from './measure.ts'
+
+const TARGET = { manifests: 2000, policies: 46, cpuSeconds: 3, megabytes: 300, firstSeconds: 0.5 }
+/** Four times the input may take this many times as long: linear, and a little for noise. */
+const MAX_GROWTH = 4.5
+const ROUNDS = 5
+const LIBRARY = '../shared/cases/vap/library.json'
+
+const REPORT_USAGE = `data:text/javascript,import { writeSync } from 'node:fs';
+  process.on('exit', () => writeSync(3, JSON.stringify(process.resourceUsage())))`
+
+interface ScanLoad {
+  name: string
+  manifests: object[]
+  policies: object[]
+}
+
+type Usage = Record<'cpu' | 'wall' | 'megabytes', number>
+
+/** Times the whole command, from its start to the end of its text report. False if a target is missed. */
+export function printScan(): boolean {
+  const { manifests, policies } = TARGET
+  const generated = (objects: number, rules: number): ScanLoad => ({
+    name: `${objects} manifests × ${rules} policies`,
+    manifests: fleetManifests(objects),
+    policies: fleetPolicies(rules),
+  })
+  const [base, small] = [generated(manifests, policies), generated(10, 12)]
+  const grown = [generated(4 * manifests, policies), generated(manifests, 4 * policies)]
+  const usages = usagesOf([base, ...published(), ...grown, small])
+  let isMet = true
+  console.log('\nScan, the whole command')
+  for (const [load, { cpu, wall, megabytes }] of usages) {
+    const ratio = cpu / (usages.get(base)?.cpu ?? Number.NaN)
+    const isWithin = grown.includes(load)
+      ? ratio <= MAX_GROWTH
+      : cpu <= TARGET.cpuSeconds && megabytes <= TARGET.megabytes
+    const meets = load === small ? wall <= TARGET.firstSeconds : isWithin
+    const figures = `${cpu.toFixed(2)} s CPU  ×${ratio.toFixed(2)}  ${wall.toFixed(2)} s  ${megabytes.toFixed(0)} MB`
+    console.log(`  ${load.name.padEnd(46)} ${figures}${meets ? '' : '  missed'}`)
+    isMet &&= meets
+  }
+  return isMet
+}
+
+/** Kubescape's library and its test objects, where the cases are beside the checkout. */
+function published(): ScanLoad[] {
+  if (!existsSync(LIBRARY)) return []
+  const { cases, policies, params } = JSON.parse(readFileSync(LIBRARY, 'utf8'))
+  const manifests = Array.from({ length: TARGET.manifests }, (_, index) => {
+    const { object } = cases[index % cases.length]
+    return { ...object, metadata: { ...object.metadata, name: `object-${index}` } }
+  })
+  const all = [...Object.values(policies), params['default-control-configuration']]
+  return [{ name: `${manifests.length} manifests × Kubescape's library`, manifests, policies: all }]
+}
+
+/** The medians of interleaved rounds. */
+function usagesOf(loads: readonly ScanLoad[]): Map<ScanLoad, Usage> {
+  const root = mkdtempSync(join(tmpdir(), 'countersign-bench-'))
+  try {
+    const all = loads.map((load, index) => ({
+      load,
+      folder: written(load, join(root, `${index}`)),
+      runs: [] as Usage[],
+    }))
+    for (let round = 0; round < ROUNDS; round++)
+      for (const { folder, runs } of all) runs.push(scanIn(folder))
+    return new Map(
+      all.map(({ load, runs }) => {
+        const of = (key: keyof Usage) => median(runs.map((run) => run[key]))
+        return [load, { cpu: of('cpu'), wall: of('wall'), megabytes: of('megabytes') }]
+      }),
+    )
+  } finally {
+    rmSync(root, { recursive: true })
+  }
+}
+
+function written({ manifests, policies }: ScanLoad, folder: string): string {
+  mkdirSync(join(folder, 'apps'), { recursive: true })
+  writeFileSync(join(folder, 'policies.yaml'), yamlOf(...policies))
+  for (const [index, each] of manifests.entries())
+    writeFileSync(join(folder, 'apps', `${index}.yaml`), yamlOf(each))
+  return folder
+}
+
+function scanIn(cwd: string): Usage {
+  const args = [
+    '--import',
+    REPORT_USAGE,
+    resolve('dist/cli/countersign.mjs'),
+    'scan',
+    'apps',
+    '-p',
+    'policies.yaml',
+  ]
+  const started = performance.now()
+  const { status, stderr, output } = spawnSync(process.execPath, args, {
+    cwd,
+    stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+  })
+  const wall = (performance.now() - started) / 1000
+  // Node ends with 1 on a crash too.
+  if (status !== 1 || /\n +at /.test(`${stderr}`))
+    throw new Error(`scan ended with ${status}: ${stderr}`)
+  const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(`${output[3]}`)
+  return { cpu: (userCPUTime + systemCPUTime) / 1e6, wall, megabytes: maxRSS / 1024 }
+}
