@@ -8,7 +8,7 @@ import type { GivenObject } from './gather.ts'
 import { BINDING, isAdmissionRule, kindOf, POLICY } from './kinds.ts'
 
 /** A policy under one binding, or under none. */
-export interface AppliedPolicy {
+export interface PolicyInForce {
   policy: BoundPolicy
   /** Why it cannot be decided for any object that it matches. */
   doubt?: string
@@ -22,7 +22,7 @@ export function applyPolicies(
   { usable, given }: { usable: readonly InputObject[]; given: readonly GivenObject[] },
   cluster: ClusterState,
   remarks: ScanRemarks,
-): AppliedPolicy[] {
+): PolicyInForce[] {
   const of = <Each extends InputObject>(all: readonly Each[], kind: string) =>
     all.filter((each) => kindOf(each) === kind && isAdmissionRule(each))
   const { policies, orphans } = bindPolicies(of(usable, POLICY), of(usable, BINDING), cluster)
@@ -56,7 +56,7 @@ function denying(
   policy: BoundPolicy,
   given: readonly GivenObject[],
   cluster: ClusterState,
-): AppliedPolicy {
+): PolicyInForce {
   const resource = policy.paramKind?.resource
   if (resource === undefined) return { policy: withBinding(policy) }
   const { kind } = resource.kind.gvk
@@ -77,7 +77,7 @@ function denying(
   return { policy: withBinding(policy, paramRef) }
 }
 
-function withoutParams(policy: BoundPolicy, doubt: string): AppliedPolicy {
+function withoutParams(policy: BoundPolicy, doubt: string): PolicyInForce {
   return { policy: withBinding(policy), doubt }
 }
 

@@ -12,6 +12,9 @@ export interface GivenObject extends InputObject {
   from: 'libraries' | 'policies' | 'files'
 }
 
+/** `resource.Get` or `resource.List`, up to the resource that it names. */
+const LOOKUP = /\.(Get|List)\([^,]{0,300},[^,]{0,300}/g
+
 /** Every object of these files. */
 export function objectsIn(files: readonly ScanFile[], remarks: ScanRemarks): InputObject[] {
   const objects: InputObject[] = []
@@ -30,22 +33,33 @@ export function gatherCluster(input: ScanInput, remarks: ScanRemarks): GivenObje
     objectsIn(input[from] ?? [], remarks).map((each) => ({ ...each, from })),
   )
   const known = [...held, ...scannedOf(input.files, CLUSTER_KINDS, () => true)]
+  return [...known, ...readByPolicies(input.files, known)]
+}
+
+/** Params, the roles behind `authorizer`, and what image policies look up. */
+function readByPolicies(
+  files: readonly ScanFile[],
+  known: readonly InputObject[],
+): Iterable<GivenObject> {
   const rules = known.filter(isAdmissionRule)
-  const whole = [
-    ...(mentions(rules, 'authorizer') ? RBAC_KINDS : []),
-    ...(mentions(known.filter(isImagePolicy), 'configmaps') ? ['ConfigMap'] : []),
-  ]
-  const kinds = [...whole, ...paramKindsOf(rules).map(({ kind }) => kind)]
-  const further = new Set(kinds.filter((kind) => !CLUSTER_KINDS.has(kind)))
-  if (further.size === 0) return known
+  const roles = textOf(rules).includes('authorizer') ? RBAC_KINDS : []
+  const lookups = textOf(known.filter(isImagePolicy)).match(LOOKUP) ?? []
+  const hasLookups = lookups.length > 0
+  const kinds = new Set([...roles, ...paramKindsOf(rules).map(({ kind }) => kind)])
+  if (kinds.size === 0 && !hasLookups) return []
   const isParam = paramTest(rules)
-  const isRead = (each: InputObject) => whole.includes(kindOf(each)) || isParam(each)
-  return [...known, ...scannedOf(input.files, further, isRead)]
+  // A lookup names the plural, which keeps all of the kind but perhaps its last letter.
+  const isLookedUp = (kind: string) =>
+    lookups.some((call) => call.includes(kind.toLowerCase().slice(0, -1)))
+  return scannedOf(files, hasLookups ? undefined : kinds, (each) => {
+    const kind = kindOf(each)
+    return !CLUSTER_KINDS.has(kind) && (roles.includes(kind) || isLookedUp(kind) || isParam(each))
+  })
 }
 
 function* scannedOf(
   files: readonly ScanFile[],
-  kinds: ReadonlySet<string>,
+  kinds: ReadonlySet<string> | undefined,
   isKept: (input: InputObject) => boolean,
 ): Iterable<GivenObject> {
   for (const file of files) {
@@ -55,8 +69,8 @@ function* scannedOf(
   }
 }
 
-function mentions(policies: readonly InputObject[], word: string): boolean {
-  return policies.some(({ object }) => stringifyJson(object).includes(word))
+function textOf(policies: readonly InputObject[]): string {
+  return stringifyJson(policies.map(({ object }) => object))
 }
 
 /** The `paramKind` of each policy that has one. */

@@ -9,7 +9,7 @@ import type { ScanInput } from '../input.ts'
 import type { ImageJudge, ScanPorts } from '../ports.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import type { ScanPolicy } from '../report.ts'
-import { type AppliedPolicy, applyPolicies } from './bindings.ts'
+import { applyPolicies, type PolicyInForce } from './bindings.ts'
 import { chosenPolicies } from './choice.ts'
 import { assumedDefinitions } from './definitions.ts'
 import { type GivenObject, gatherCluster } from './gather.ts'
@@ -27,7 +27,7 @@ import { withoutNamesakes } from './namesakes.ts'
 /** The cluster that the input of a scan describes. */
 export interface ScanCluster {
   chain: AdmissionChain
-  applied: readonly AppliedPolicy[]
+  applied: readonly PolicyInForce[]
   images: ImageJudge | undefined
   exceptions: readonly InputObject[]
   /** Those that judge. */

@@ -13,7 +13,7 @@ export function reportOf(
 ): ScanReport {
   const result = tally.result()
   const hasPolicies = cluster.policies.length > 0
-  if (cluster.knownPolicies.length === 0)
+  if (cluster.knownPolicies.length === 0 && !cluster.images?.faults.length)
     remarks.fault(
       'no policies were found: give them with --policies or --library, or put them among the files',
     )

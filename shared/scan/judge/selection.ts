@@ -7,7 +7,7 @@ import {
   selectPolicies,
 } from '../../chain/policies/select.ts'
 import { MAX_REMEMBERED_SELECTIONS } from '../../limits/scan-results.ts'
-import type { AppliedPolicy } from '../cluster/bindings.ts'
+import type { PolicyInForce } from '../cluster/bindings.ts'
 import type { PolicyJudgement } from '../ports.ts'
 import type { DoubtingContext } from './context.ts'
 import { findingOf } from './finding.ts'
@@ -20,12 +20,12 @@ export interface SelectedPolicies {
 
 /** Matches the policies once for all requests that their rules and selectors cannot tell apart. */
 export class PolicySelector {
-  readonly #applied: readonly AppliedPolicy[]
+  readonly #applied: readonly PolicyInForce[]
   readonly #labels: readonly string[]
   readonly #names: ReadonlySet<string>
   readonly #known = new Map<string, SelectedPolicies>()
 
-  constructor(applied: readonly AppliedPolicy[]) {
+  constructor(applied: readonly PolicyInForce[]) {
     const criteria = applied
       .flatMap(({ policy }) => [policy, ...policy.bindings])
       .flatMap((each) => each.criteria ?? [])
@@ -75,7 +75,7 @@ export class PolicySelector {
 }
 
 function selectOne(
-  applied: AppliedPolicy,
+  applied: PolicyInForce,
   request: RequestAttributes,
   context: DoubtingContext,
 ): (PolicyInvocation | PolicyJudgement)[] {
