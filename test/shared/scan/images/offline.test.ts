@@ -360,3 +360,10 @@ describe('documents', () => {
     expect(objects[0]?.passed).toEqual(passed)
   })
 })
+
+test('a lookup finds a scanned object of any kind', async () => {
+  const check = "size(resource.List('v1', 'secrets', 'default').items) == 0"
+  const text = yamlOf(pod(GOOD), manifest('v1', 'Secret', 's'))
+  const { objects } = await scanned(text, [checking(check)], { isComplete: true })
+  expect(objects[0]?.verdict).toBe('fail')
+})
