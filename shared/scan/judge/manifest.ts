@@ -50,10 +50,8 @@ export class ManifestJudge {
       const reason = 'the object does not get as far as the policies'
       for (const policy of this.#names) hear({ verdict: 'skip', policy, reason })
     } else if (this.#settings.hasControllers) {
-      // A refused workload gets no Pods, but it helps to hear now from policies on Pods alone.
-      const { isRefused } = verdicts
-      const asks = (policy: string) =>
-        this.#names.has(policy) && !(isRefused && verdicts.hasHeard(policy))
+      // Even if the workload is refused: that finding may be waived, and must not hide its Pod's.
+      const asks = (policy: string) => this.#names.has(policy) && !verdicts.refusing.has(policy)
       await this.#follow(asked.request.object, served.written, asks, hear)
     }
     return { verdicts, asked }

@@ -11,7 +11,8 @@ export interface FollowedFinding {
 export class ObjectVerdicts {
   readonly findings: FollowedFinding[] = []
   readonly #policies = new Map<string, 'found' | 'passed' | SkippedPolicy>()
-  isRefused = false
+  /** The policies that refuse the manifest itself. */
+  readonly refusing = new Set<string>()
 
   add(judgement: PolicyJudgement, via?: string): void {
     const { policy } = judgement
@@ -23,13 +24,8 @@ export class ObjectVerdicts {
     } else if (via === undefined || !this.#repeats(judgement, via)) {
       this.#policies.set(policy, 'found')
       this.findings.push({ finding: judgement, via })
-      this.isRefused ||= judgement.verdict === 'fail'
+      if (judgement.verdict === 'fail' && via === undefined) this.refusing.add(policy)
     }
-  }
-
-  /** True once a policy has matched. */
-  hasHeard(policy: string): boolean {
-    return typeof this.#policies.get(policy) === 'string'
   }
 
   get others(): { passed: string[]; skipped: SkippedPolicy[] } {

@@ -225,8 +225,8 @@ describe('workloads', () => {
       ['fail p validations[0] via Pod'],
     ],
     [
-      'a refused workload still hears from policies on Pods',
-      [policy('a', 'false'), onPods],
+      'a refused workload does not hide the fault of its Pod',
+      [policy('a', 'false'), policy('p', "object.kind != 'Pod'")],
       ['fail a validations[0]', 'fail p validations[0] via Pod'],
     ],
     [
