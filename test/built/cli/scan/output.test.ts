@@ -3,8 +3,8 @@ import { setImmediate } from 'node:timers/promises'
 import picocolors from 'picocolors'
 import { describe, expect, test, vi } from 'vitest'
 import { REPORT_FORMATS } from '#shared/scan/reports/formats.ts'
-import { folderWith } from './folder.ts'
-import { bad, good, POLICY } from './samples.ts'
+import { folderWith } from '#test/functions/cli/scan/folder.ts'
+import { bad, good, POLICY } from '#test/functions/cli/scan/samples.ts'
 
 describe('reports', () => {
   test('all are written at once, without colour, and are no input of the next scan', async () => {
