@@ -8,6 +8,7 @@ import type { DiskWatch } from '../common/watch.ts'
 import { openImages } from './images/project.ts'
 import { readScanInput } from './input.ts'
 import { type GatheredInput, jobOf, type ScanJob, type ScanOutcome } from './job.ts'
+import { limitInlining } from './optimizer.ts'
 import type { ScanFlags } from './options.ts'
 import { deliver } from './output/deliver.ts'
 import { progressOn } from './output/progress.ts'
@@ -33,6 +34,7 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
       io.err('countersign scan: none of these files is a manifest to scan\n')
       return 0
     }
+    await limitInlining(input.files)
     const outcome = await outcomeOf(job, input, (each) => judge(job, each, project.images))
     refuseInterrupted(io.signal)
     const exitCode = await deliver(job, outcome)

@@ -1,0 +1,14 @@
+import type { ScanFile } from '#shared/scan/input.ts'
+
+/** A smaller scan ends before V8 optimizes much, and a changed flag voids Node's cache of its own code. */
+const MIN_CHARS = 200_000
+
+/**
+ * A scan has hundreds of warm functions and no hot one. With V8's usual inlining, compiling them
+ * takes a third of its CPU time, which the faster code never earns back.
+ */
+export async function limitInlining(files: readonly ScanFile[]): Promise<void> {
+  if (files.reduce((sum, { text }) => sum + text.length, 0) < MIN_CHARS) return
+  const { setFlagsFromString } = await import('node:v8')
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=150')
+}
