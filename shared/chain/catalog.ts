@@ -41,9 +41,10 @@ export interface ServedKind {
   custom?: { definition: JsonObject; version: JsonObject }
   /**
    * The object as the API server would encode it after decoding it: unknown fields dropped and
-   * listed, empty ones omitted, quantities canonical. Throws `DecodeError`.
+   * listed, empty ones omitted, quantities canonical. Throws `DecodeError`. Whatever the value shares
+   * with `decoded`, an earlier result, is not read again.
    */
-  decode(value: JsonObject): { object: JsonObject; unknownFields: string[] }
+  decode(value: JsonObject, decoded?: JsonObject): { object: JsonObject; unknownFields: string[] }
   /**
    * A decoded object with its defaults, in the same normal form, after a trip through the API
    * server's internal version: that moves a Secret's `stringData` into `data`, for example. Between

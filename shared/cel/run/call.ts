@@ -125,6 +125,10 @@ export function equalityStep(left: Step, right: Step, negated: boolean, cost: Eq
   return (frame) => {
     const a = left(frame)
     const b = right(frame)
+    if (typeof a === 'string' && typeof b === 'string') {
+      frame.spend(cost(a, b))
+      return (a === b) !== negated
+    }
     const result = a instanceof CelError ? a : b instanceof CelError ? b : compared(a, b, negated)
     if (isPlainMap(a) || isPlainMap(b)) frame.countWork(KEY_WORK * (sizeOf(a) + sizeOf(b)))
     frame.spend(cost(a, b))

@@ -35,12 +35,17 @@ function newKind(apiVersion: string, typeName: string): ServedKind {
   return {
     gvk,
     schema: schemaOfType(type),
-    decode: (value) =>
-      decodeStruct(type, {
-        ...value,
-        kind: value.kind || kind,
-        apiVersion: value.apiVersion || apiVersion,
-      }),
+    decode: (value, decoded) =>
+      decodeStruct(
+        type,
+        {
+          ...value,
+          kind: value.kind || kind,
+          apiVersion: value.apiVersion || apiVersion,
+        },
+        undefined,
+        decoded,
+      ),
     withDefaults(object, options) {
       if (gvk.group === GROUP_WITHOUT_DEFAULTS) return object
       const rewrite = options?.staysVersioned ? setDefaults : setDefaultsAndConvert

@@ -20,7 +20,7 @@ function sizeBound(value: JsonValue | undefined): number {
   let size = 32
   if (Array.isArray(value)) for (const item of value) size += sizeBound(item)
   else if (isJsonObject(value))
-    for (const key in value) size += sizeBound(key) + sizeBound(value[key])
+    for (const key in value) size += 6 * key.length + 3 + sizeBound(value[key])
   return size
 }
 

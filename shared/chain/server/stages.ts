@@ -75,7 +75,9 @@ function mutateWith(plugin: AdmissionPlugin, request: RequestAttributes, run: Re
   run.begin('mutating-plugin', plugin.name)
   const mutated = plugin.mutate?.(request, run)
   if (mutated === undefined || mutated === request.object) return
-  run.object = request.resource.kind.decode(mutated).object
+  // Only a patch can leave an object in another than its normal form.
+  const decoded = run.round === 0 && request.operation === 'CREATE' ? request.object : null
+  run.object = request.resource.kind.decode(mutated, decoded ?? undefined).object
   const reason =
     run.round === 0 ? 'completed the object' : 'in-tree plugins always run again in round 1'
   run.endChange(request.object, run.object, { reason })

@@ -1,3 +1,4 @@
+import { objectAt } from '../../chain/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import type { FieldSteps } from '../report.ts'
 
@@ -38,32 +39,30 @@ export function withWatchedFields(
   object: JsonObject,
   guesses: readonly GuessedFields[],
   onRead: (doubt: string) => void,
-  depth = 0,
 ): JsonObject {
-  if (guesses.length === 0) return object
-  const below = (
-    value: JsonValue,
-    all: readonly GuessedFields[],
-    at: number,
-    step: string | number,
-  ): JsonValue => {
-    const inner = all.filter(({ parent }) => parent[at] === step)
-    if (inner.length === 0) return value
-    if (Array.isArray(value)) return value.map((item, index) => below(item, inner, at + 1, index))
-    return isJsonObject(value) ? withWatchedFields(value, inner, onRead, at + 1) : value
-  }
-  const members = Object.entries(object).map(
-    ([key, value]) => [key, below(value, guesses, depth, key)] as const,
-  )
-  return guesses
-    .filter(({ parent }) => parent.length === depth)
-    .reduce<JsonObject>(
-      (copy, { keys, doubt }) =>
-        watched(
-          copy,
-          (key) => keys.includes(key),
-          () => onRead(doubt),
+  return guesses.reduce(
+    (copy, { parent, keys, doubt }) =>
+      objectAt(
+        replacedAt(copy, parent, (holder) =>
+          watched(
+            holder,
+            (key) => keys.includes(key),
+            () => onRead(doubt),
+          ),
         ),
-      Object.fromEntries(members),
-    )
+      ),
+    object,
+  )
+}
+
+function replacedAt(
+  value: JsonValue,
+  [step, ...rest]: FieldSteps,
+  replace: (found: JsonObject) => JsonObject,
+): JsonValue {
+  if (Array.isArray(value))
+    return value.map((item, index) => (index === step ? replacedAt(item, rest, replace) : item))
+  if (!isJsonObject(value)) return value
+  if (step === undefined) return replace(value)
+  return { ...value, [step]: replacedAt(value[step] ?? null, rest, replace) }
 }

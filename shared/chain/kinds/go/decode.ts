@@ -21,9 +21,10 @@ export function decodeStruct(
   type: GoType,
   value: JsonValue,
   rewrite: ValueRewrite = (same) => same,
+  decoded?: JsonObject,
 ): ReturnType<ServedKind['decode']> {
   const decoder = new Decoder(rewrite)
-  const object = decoder.read(type, value)
+  const object = decoder.read(type, value, decoded)
   if (decoder.error) throw decoder.error
   if (!isJsonObject(object)) throw new TypeError(`${type.name} is not a struct`)
   return { object, unknownFields: decoder.unknownFields }
@@ -40,30 +41,38 @@ class Decoder {
     this.#rewrite = rewrite
   }
 
-  read(type: GoType, value: JsonValue): JsonValue {
+  read(type: GoType, value: JsonValue, decoded?: JsonValue): JsonValue {
     if (type.form === 'leaf') return this.#leaf(type.base, type.name, value)
     if (value === null) return type.form === 'struct' ? this.read(type, {}) : null
     if (type.form === 'union')
       return this.#lenient(type[isJsonObject(value) ? 'object' : 'other'], value)
     if (type.form === 'list' && Array.isArray(value)) {
-      return value.map((item, key) => this.#at({ key }, type.items, item))
+      const items = Array.isArray(decoded) ? decoded : undefined
+      return value.map((item, key) => this.#at({ key }, type.items, item, items?.[key]))
     }
     if (type.form === 'list' || !isJsonObject(value)) {
       this.error ??= this.#located(this.#mismatch(jsonType(value), type.name))
       return null
     }
     const object = this.#rewrite(value, type)
-    return type.form === 'struct' ? this.#struct(type, object) : this.#map(type.items, object)
+    return type.form === 'struct'
+      ? this.#struct(type, object, isJsonObject(decoded) ? decoded : undefined)
+      : this.#map(type.items, object)
   }
 
-  #at(step: Step, type: GoType, value: JsonValue): JsonValue {
+  #at(step: Step, type: GoType, value: JsonValue, decoded?: JsonValue): JsonValue {
+    if (value === decoded) return value
     this.#steps.push(step)
-    const result = this.read(type, value)
+    const result = this.read(type, value, decoded)
     this.#steps.pop()
     return result
   }
 
-  #struct(struct: GoType & { form: 'struct' }, object: JsonObject): JsonObject {
+  #struct(
+    struct: GoType & { form: 'struct' },
+    object: JsonObject,
+    decoded: JsonObject | undefined,
+  ): JsonObject {
     const fields = struct.fields()
     // Errors come in the order of the input, members in the order of the struct.
     const values = new Array<JsonValue | undefined>(fields.size)
@@ -71,10 +80,11 @@ class Decoder {
       const value = object[key] ?? null
       const field = fields.get(key)
       if (field === undefined) this.#unknown(key)
-      else if (value !== null) values[field.index] = this.#at({ key, struct }, field.type, value)
+      else if (value !== null)
+        values[field.index] = this.#at({ key, struct }, field.type, value, decoded?.[key])
     }
     const result: JsonObject = {}
-    for (const field of fields.values()) {
+    for (const field of struct.members()) {
       const given = values[field.index]
       if (given === undefined && field.mayBeAbsent) continue
       const value = given ?? (field.isPointer ? null : this.read(field.type, null))

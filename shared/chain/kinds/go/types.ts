@@ -8,7 +8,12 @@ import { leafOf } from './leaves.ts'
 export type GoType = { name: string } & (
   | { form: 'leaf'; base: string }
   | { form: 'list' | 'map'; items: GoType }
-  | { form: 'struct'; isAtomic: boolean; fields(): ReadonlyMap<string, GoField> }
+  | {
+      form: 'struct'
+      isAtomic: boolean
+      fields(): ReadonlyMap<string, GoField>
+      members(): readonly GoField[]
+    }
   /** A CRD's `items` and its like: a schema, or else a value of another type. */
   | { form: 'union'; object: GoType; other: GoType }
 )
@@ -61,7 +66,12 @@ function expand(name: string, line: string | undefined, lookup: TypeLookup): GoT
     known ??= new Map(words.map((word, index) => fieldEntry(word, index, inHome)))
     return known
   }
-  return { name, form: 'struct', isAtomic: head === 'atomic-struct', fields }
+  let listed: readonly GoField[] | undefined
+  const members = () => {
+    listed ??= [...fields().values()]
+    return listed
+  }
+  return { name, form: 'struct', isAtomic: head === 'atomic-struct', fields, members }
 }
 
 function undeclared(name: string, lookup: TypeLookup): GoType {

@@ -56,7 +56,8 @@ export function editedAt(
   }
   let result = object
   for (const key of typeof step === 'string' ? [step] : step) {
-    const before = object[key] ?? null
+    const before = object[key]
+    if (before === undefined) continue
     const after = visit(before)
     if (after !== before) result = { ...result, [key]: after }
   }

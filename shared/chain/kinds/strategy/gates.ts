@@ -1,5 +1,5 @@
 import type { JsonObject } from '../../../json.ts'
-import { objectsAt, stringAt, withFields } from '../../fields.ts'
+import { objectAt, objectsAt, stringAt, withFields } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { type EditStep, editedAt, type Preparation, withValue } from './edit.ts'
 import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
@@ -64,19 +64,23 @@ const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
 /** Drops the fields of features that are off by default, unless the stored object uses them. */
 export const dropDisabledFields: Preparation = (object, { resource, oldObject }, context) => {
   const { minor } = context.cluster
-  const dropAt =
-    (path: readonly string[]) =>
-    (result: JsonObject, [name, since, drop, from = 0]: Gate) => {
-      const dropped = minor >= from && minor < since ? editedAt(result, path, drop) : result
-      if (dropped === result || (oldObject && editedAt(oldObject, path, drop) !== oldObject))
-        return result
+  const dropAll = (gates: readonly Gate[], written: JsonObject, old: JsonObject | null) => {
+    let result = written
+    for (const [name, since, drop, from = 0] of gates) {
+      const dropped = minor >= from && minor < since ? drop(result) : result
+      if (dropped === result || (old && drop(old) !== old)) continue
       context.assume(`the feature gate ${name} is off, so its fields are dropped`)
-      return dropped
+      result = dropped
     }
+    return result
+  }
   const key = resourceText(resource.gvr)
   const template = TEMPLATE_PATHS[key]
-  const result = (OBJECT_GATES[key] ?? []).reduce(dropAt([]), object)
-  return template ? POD_SPEC_GATES.reduce(dropAt([...template, 'spec']), result) : result
+  const result = dropAll(OBJECT_GATES[key] ?? [], object, oldObject)
+  if (template === undefined) return result
+  const path = [...template, 'spec']
+  const oldSpec = oldObject && objectAt(oldObject, ...path)
+  return editedAt(result, path, (spec) => dropAll(POD_SPEC_GATES, spec, oldSpec))
 }
 
 function withoutRestartPolicies(spec: JsonObject): JsonObject {

@@ -33,6 +33,10 @@ const resetStatus: Preparation = (object, { resource, oldObject }, { cluster }) 
   return copiedFrom(oldObject ?? zeroValueOf(resource.kind), object, 'status')
 }
 
+const zeroValues = new WeakMap<ServedKind, JsonObject>()
+
 function zeroValueOf(kind: ServedKind): JsonObject {
-  return kind.custom ? {} : kind.decode({}).object
+  const zero = zeroValues.get(kind) ?? (kind.custom ? {} : kind.decode({}).object)
+  zeroValues.set(kind, zero)
+  return zero
 }
