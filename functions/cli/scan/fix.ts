@@ -83,7 +83,7 @@ function diffOf(changes: readonly Change[]) {
 
 function summary(verb: string, changes: readonly Change[]): InputFault {
   const fixed = changes.reduce((sum, change) => sum + change.fixed, 0)
-  return { message: `${verb} ${count(fixed, 'finding')} in ${count(changes.length, 'file')}` }
+  return { message: `${verb} ${count(fixed, 'field')} in ${count(changes.length, 'file')}` }
 }
 
 /** The input gets the notes too, so that a further scan of it keeps them. */

@@ -10,7 +10,7 @@ test.each(ENCODINGS)('--fix keeps %s, the mode and a link', async (_, encode) =>
   chmodSync('base/a.yaml', 0o660)
   expect(await report('link.yaml --fix')).toMatchObject({
     code: 0,
-    told: ['fixed 1 finding in 1 file'],
+    told: ['fixed 1 field in 1 file'],
   })
   expect(readFileSync('base/a.yaml')).toEqual(encode(good()))
   expect(statSync('base/a.yaml').mode & 0o777).toBe(0o660)
@@ -23,7 +23,7 @@ test.each(ENCODINGS.slice(0, 2))('git applies the diff of a file in %s', async (
   const { scan } = folderWith({ 'my app/ä.yaml': moved(bad()) })
   symlinkSync('my app', 'link')
   const { code, out, err } = await scan('link --fix --dry-run')
-  expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('would fix 1 finding') })
+  expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('would fix 1 field') })
   execFileSync('git', ['apply'], { input: out, stdio: 'pipe' })
   expect(readFileSync('my app/ä.yaml')).toEqual(moved(good()))
 })
