@@ -2,7 +2,7 @@ import type { ScanInput } from '#shared/scan/input.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
 import { baselineText } from '#shared/scan/waivers/baseline.ts'
 import type { Io } from '../common/io.ts'
-import type { ScanOutcome } from './job.ts'
+import type { ScanDelivery } from './job.ts'
 import { writeChunks } from './output/write.ts'
 import { diskPath } from './sources/paths.ts'
 
@@ -10,9 +10,9 @@ import { diskPath } from './sources/paths.ts'
 export async function withNewBaseline(
   io: Io,
   file: string,
-  { input, report }: ScanOutcome,
+  { input, report }: ScanDelivery,
   scan: (input: ScanInput) => Promise<ScanReport>,
-): Promise<ScanOutcome> {
+): Promise<ScanDelivery> {
   const { name } = diskPath(file)
   if (report.faults.length > 0) {
     const message = `${name} was not written: it would lack the findings of the input that has faults`

@@ -10,7 +10,7 @@ import type { ScanNotice, ScanReport } from '#shared/scan/report.ts'
 import { refuseInterrupted } from '../common/faults.ts'
 import type { Io } from '../common/io.ts'
 import { count } from '../common/output.ts'
-import type { GatheredInput, ScanJob, ScanOutcome } from './job.ts'
+import type { GatheredInput, ScanJob, ScanDelivery } from './job.ts'
 import { diskPath, realPath } from './sources/paths.ts'
 
 type Change = Awaited<ReturnType<typeof fixFiles>>['changes'][number]
@@ -22,7 +22,7 @@ export async function fixOnDisk(
   { io, flags }: ScanJob,
   input: GatheredInput,
   scan: (input: ScanInput) => Promise<ScanReport>,
-): Promise<ScanOutcome> {
+): Promise<ScanDelivery> {
   const piped = new Set(input.files.filter(({ isPiped }) => isPiped).map(({ name }) => name))
   const { changes, left, leftBefore, before, after } = await fixFiles(
     input,
@@ -87,7 +87,7 @@ function summary(verb: string, changes: readonly Change[]): InputFault {
 }
 
 /** The input gets the notes too, so that a further scan of it keeps them. */
-function noted(input: ScanInput, report: ScanReport, notes: readonly InputFault[]): ScanOutcome {
+function noted(input: ScanInput, report: ScanReport, notes: readonly InputFault[]): ScanDelivery {
   const notices = notes.map((note): ScanNotice => ({ ...note, type: 'info' }))
   return {
     input: { ...input, notices: [...(input.notices ?? []), ...notices] },

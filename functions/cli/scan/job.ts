@@ -24,7 +24,7 @@ export interface GatheredInput extends ScanInput {
 }
 
 /** A report and the input that it is about. */
-export interface ScanOutcome {
+export interface ScanDelivery {
   input: ScanInput
   report: ScanReport
   /** What `--fix --dry-run` prints. */

@@ -7,7 +7,7 @@ import type { ExitCode, Io } from '../common/io.ts'
 import type { DiskWatch } from '../common/watch.ts'
 import { openImages } from './images/project.ts'
 import { readScanInput } from './input.ts'
-import { type GatheredInput, jobOf, type ScanJob, type ScanOutcome } from './job.ts'
+import { type GatheredInput, jobOf, type ScanJob, type ScanDelivery } from './job.ts'
 import { limitInlining } from './optimizer.ts'
 import type { ScanFlags } from './options.ts'
 import { deliver } from './output/deliver.ts'
@@ -55,7 +55,7 @@ async function outcomeOf(
   job: ScanJob,
   input: GatheredInput,
   scan: (input: ScanInput) => Promise<ScanReport>,
-): Promise<ScanOutcome> {
+): Promise<ScanDelivery> {
   const { fix, writeBaseline } = job.flags
   const outcome = fix
     ? await (await import('./fix.ts')).fixOnDisk(job, input, scan)

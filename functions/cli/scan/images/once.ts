@@ -29,7 +29,7 @@ export function askingOnce({ registry, verifier }: Live): Live {
         async () => (await session.resolve(reference)).descriptor,
       )
       // The next question is about the pinned image.
-      descriptors([login, repository, descriptor.digest], async () => descriptor)
+      void descriptors([login, repository, descriptor.digest], async () => descriptor)
       return { reference, repository, descriptor }
     },
     manifest: (...call) => manifests([login, call], () => session.manifest(...call)),

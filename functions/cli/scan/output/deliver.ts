@@ -4,12 +4,12 @@ import { STDIN } from '../../common/input.ts'
 import type { ExitCode } from '../../common/io.ts'
 import { printError } from '../../common/output.ts'
 import { packageVersion } from '../../common/package.ts'
-import type { ScanJob, ScanOutcome } from '../job.ts'
+import type { ScanJob, ScanDelivery } from '../job.ts'
 import { IGNORE_FILE } from '../sources/exclusions.ts'
 import { printChunks, writeChunks } from './write.ts'
 
 /** Writes every report. Standard output comes last, because its reader may leave at any time. */
-export async function deliver(job: ScanJob, outcome: ScanOutcome): Promise<ExitCode> {
+export async function deliver(job: ScanJob, outcome: ScanDelivery): Promise<ExitCode> {
   const { io, flags, targets } = job
   const report = withHint(outcome.report)
   const settings: ReportSettings = {

@@ -4,7 +4,7 @@ import type { Io } from '../../common/io.ts'
 import type { DiskWatch } from '../../common/watch.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
 import { chartOf, hasManifests, isToolFile, KUSTOMIZATION } from './known.ts'
-import { Omissions } from './omissions.ts'
+import { PassedOver } from './omissions.ts'
 import { type DiskPath, diskPath, isWithin, realPath, statIfThere } from './paths.ts'
 import { SourceReader } from './reader.ts'
 import { precisionOf, rootOf, type SourceRoot } from './roots.ts'
@@ -29,7 +29,7 @@ interface Settings {
 
 /** Turns the paths of the command line into texts. */
 export class SourceGatherer {
-  readonly omissions = new Omissions()
+  readonly omissions = new PassedOver()
   readonly #reader: SourceReader
   readonly #exclusions: Exclusions
   readonly #reserved: string[]

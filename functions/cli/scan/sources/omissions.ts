@@ -12,7 +12,7 @@ type Reason =
   | 'used by the scan'
 
 /** Everything that was met and is not scanned. */
-export class Omissions {
+export class PassedOver {
   readonly #faults = new Set<string>()
   readonly #unreadable = new Set<string>()
   readonly #passed = new Map<Reason, Set<string>>()

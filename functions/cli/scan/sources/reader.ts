@@ -4,17 +4,17 @@ import { MAX_SCAN_BYTES } from '#shared/limits/scan-command.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { boundedBytes } from '../../common/input.ts'
 import type { Io } from '../../common/io.ts'
-import type { Omissions } from './omissions.ts'
+import type { PassedOver } from './omissions.ts'
 import type { DiskPath } from './paths.ts'
 
 /** Reads texts within one bound for all of them. What cannot be read is a fault, and undefined. */
 export class SourceReader {
   readonly #io: Io
-  readonly #omissions: Omissions
+  readonly #omissions: PassedOver
   readonly #buffer = Buffer.allocUnsafe(MIB)
   #bytesLeft = MAX_SCAN_BYTES
 
-  constructor(io: Io, omissions: Omissions) {
+  constructor(io: Io, omissions: PassedOver) {
     this.#io = io
     this.#omissions = omissions
   }

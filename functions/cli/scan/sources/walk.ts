@@ -1,10 +1,10 @@
 import { type Dirent, readdirSync, type Stats } from 'node:fs'
-import type { Omissions } from './omissions.ts'
+import type { PassedOver } from './omissions.ts'
 import { childOf, type DiskPath, isWithin, realPath, statIfThere } from './paths.ts'
 import type { SourceRoot } from './roots.ts'
 
 interface Guide {
-  omissions: Omissions
+  omissions: PassedOver
   isExcluded(entry: DiskPath, isFolder: boolean): boolean
   /** Called before a folder is listed, with a test for the names of the files that count. */
   onFolder(folder: DiskPath, wants: (name: string) => boolean): void
@@ -64,7 +64,7 @@ function isAside(name: string, { type, typed }: SourceRoot): boolean {
   return (name.startsWith('.') || name === 'node_modules') && !isSpelled
 }
 
-function entriesOf(folder: DiskPath, omissions: Omissions): Dirent[] {
+function entriesOf(folder: DiskPath, omissions: PassedOver): Dirent[] {
   try {
     return readdirSync(folder.real, { withFileTypes: true }).sort((a, b) =>
       a.name < b.name ? -1 : 1,
