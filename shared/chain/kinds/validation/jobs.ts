@@ -117,6 +117,8 @@ export const checkCronJob: KindCheck = (object, old, { cluster }) => {
     schedule.invalid('cannot use TZ or CRON_TZ in schedule, use timeZone field instead')
   }
   spec.at('startingDeadlineSeconds').nonNegative()
+  const zone = spec.at('timeZone')
+  if (!zone.equals(old.at('spec').at('timeZone'))) zone.ifSet?.satisfies(timeZoneErrors)
   spec.at('concurrencyPolicy').oneOf('Allow', 'Forbid', 'Replace')
   const job = spec.at('jobTemplate').at('spec')
   checkJobSpec(job, cluster.minor)
@@ -129,4 +131,18 @@ export const checkCronJob: KindCheck = (object, old, { cluster }) => {
   const name = object.at('metadata').at('name')
   if (!old.isSet && name.text.length > MAX_CRON_JOB_NAME)
     name.invalid(`must be no more than ${MAX_CRON_JOB_NAME} characters`)
+}
+
+function timeZoneErrors(timeZone: string): string[] {
+  if (timeZone === '') return ['timeZone must be nil or non-empty string']
+  const unknown = [`unknown time zone ${timeZone}`]
+  try {
+    const known = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
+    // Unlike Go, JavaScript takes offsets, and names in any case.
+    const isMiscased = known !== timeZone && known.toLowerCase() === timeZone.toLowerCase()
+    return isMiscased || /^[+-]/.test(timeZone) ? unknown : []
+  } catch (thrown) {
+    if (thrown instanceof RangeError) return unknown
+    throw thrown
+  }
 }

@@ -92,6 +92,18 @@ a schedule names no time zone:
   of: cronJob
   with: { spec.schedule: TZ=UTC 0 0 * * * }
   refused: use timeZone field instead
+a time zone must exist:
+  of: cronJob
+  with: { spec.timeZone: Europe/Berln }
+  refused: unknown time zone Europe/Berln
+the case of a time zone counts:
+  of: cronJob
+  with: { spec.timeZone: europe/berlin }
+  refused: unknown time zone europe/berlin
+a time zone may have several names:
+  of: cronJob
+  with: { spec.timeZone: Asia/Kolkata }
+  has: { spec.timeZone: Asia/Kolkata }
 the name of a CronJob leaves room for a suffix:
   of: cronJob
   with: { metadata.name: x*53 }
