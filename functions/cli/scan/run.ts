@@ -7,12 +7,11 @@ import type { ExitCode, Io } from '../common/io.ts'
 import type { DiskWatch } from '../common/watch.ts'
 import { openImages } from './images/project.ts'
 import { readScanInput } from './input.ts'
-import { type GatheredInput, jobOf, type ScanJob, type ScanDelivery } from './job.ts'
+import { type GatheredInput, jobOf, type ScanDelivery, type ScanJob } from './job.ts'
 import { limitInlining } from './optimizer.ts'
 import type { ScanFlags } from './options.ts'
 import { deliver } from './output/deliver.ts'
 import { progressOn } from './output/progress.ts'
-import { statIfThere } from './sources/paths.ts'
 
 export async function runScan(
   io: Io,
@@ -30,10 +29,6 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   const project = await openImages(io, flags)
   try {
     const input = await io.killable(() => readScanInput(job, project, watch))
-    if (isCommitWithoutManifests(job, input)) {
-      io.err('countersign scan: none of these files is a manifest to scan\n')
-      return 0
-    }
     await limitInlining(input.files)
     const outcome = await outcomeOf(job, input, (each) => judge(job, each, project.images))
     refuseInterrupted(io.signal)
@@ -43,12 +38,6 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   } finally {
     project.close()
   }
-}
-
-/** pre-commit names whichever files have changed. If that is only package.json, nobody erred. */
-function isCommitWithoutManifests({ io, paths }: ScanJob, { files, faults }: ScanInput): boolean {
-  const isEmpty = files.length === 0 && !faults?.length
-  return isEmpty && io.env.PRE_COMMIT === '1' && paths.every((each) => statIfThere(each)?.isFile())
 }
 
 async function outcomeOf(

@@ -161,12 +161,8 @@ describe('files that are no manifests', () => {
     expect(await folderWith({ [name]: text }).report('')).toMatchObject({ files: [name] })
   })
 
-  test.each([
-    ['package.json', {}, 2],
-    ['package.json', { PRE_COMMIT: '1' }, 0],
-    ['.', { PRE_COMMIT: '1' }, 2],
-  ])('with nothing else, "%s" under %j ends with %i', async (line, env, code) => {
-    expect(await folderWith(TOOLS).scan(line, { env })).toMatchObject({ code })
+  test.each(['package.json', '.'])('with nothing else, "%s" ends with 2', async (line) => {
+    expect(await folderWith(TOOLS).scan(line)).toMatchObject({ code: 2 })
   })
 
   test('a manifest with a second extension is told', async () => {
