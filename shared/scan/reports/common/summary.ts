@@ -131,6 +131,7 @@ export function figuresOf(report: ScanReport, { findings }: ScanSummary): string
     `Scanned ${scopeText(report)}.`,
     `Verdicts, one per object and policy: ${countsText(counts)}.`,
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
-    findings.fixable > 0 && `${counted(findings.fixable, 'finding')} can be fixed with --fix.`,
+    findings.fixable > 0 &&
+      `A fix is known for ${counted(findings.fixable, 'finding')}; --fix applies it where that is safe.`,
   ].filter((sentence) => sentence !== false)
 }

@@ -50,7 +50,7 @@ app.yaml:9:9: Pod shop/web
         policy: no-privilege (C-0057), validations[0]
 
 `)
-  expect(text).toContain('\n1 finding can be fixed with --fix.\n')
+  expect(text).toContain('\nA fix is known for 1 finding; --fix applies it where that is safe.\n')
 })
 
 test.each([
