@@ -32,9 +32,7 @@ export function applyPolicies(
   )
   for (const { name, policyName, place } of orphans) {
     if (sources.has(policyName)) continue
-    const message = `binding ${name} names the policy ${JSON.stringify(policyName)}, which was not given`
-    if (cluster.isComplete) remarks.notice('unused-policy', message, place)
-    else remarks.fault(message, place)
+    remarks.notice('unused-policy', `binding ${name} has no policy, and so no effect`, place)
   }
   return policies.flatMap((policy) => {
     const { name, bindings, place } = policy

@@ -1,4 +1,4 @@
-import { nameOf } from '../../chain/fields.ts'
+import { nameOf, stringAt } from '../../chain/fields.ts'
 import { isImagePolicy } from '../../chain/input/objects.ts'
 import type { ClusterEntry } from '../../chain/server/cluster.ts'
 import { loadUsable } from '../../chain/server/load.ts'
@@ -20,9 +20,11 @@ import {
   isOfKinds,
   kindOf,
   POLICY,
+  RBAC_KINDS,
   WEBHOOK_KINDS,
 } from './kinds.ts'
 import { withoutNamesakes } from './namesakes.ts'
+import { isLive } from './reapplied.ts'
 
 /** The cluster that the input of a scan describes. */
 export interface ScanCluster {
@@ -35,7 +37,19 @@ export interface ScanCluster {
   /** Also those that are left out or broken. */
   knownPolicies: readonly ScanPolicy[]
   libraryPolicies: ReadonlySet<string>
+  /** The objects of a dump, which a manifest of the same name updates. */
+  live: readonly InputObject[]
+  /** Scanned files that hold something which admission reads. */
+  sourceFiles: ReadonlySet<string | undefined>
 }
+
+const NOT_CALLED = 'these webhooks allow everything unchanged; countersign simulate calls them'
+
+/** What a scan has to assume if the cluster holds an object of a kind. */
+const CAVEATS = new Map([
+  ...WEBHOOK_KINDS.map((kind) => [kind, NOT_CALLED] as const),
+  ['ResourceQuota', 'this quota has room for all objects and replicas together'],
+])
 
 /** Whatever cannot be used is a fault, and the cluster is made of the rest. */
 export async function loadCluster(
@@ -53,7 +67,9 @@ export async function loadCluster(
     chosenPolicies(knownPolicies, input, remarks).map((each) => [each.name, each]),
   )
   const held = given.filter((each) =>
-    isPolicy(each) ? chosen.has(nameOf(each.object)) : isHeld(each, input),
+    isPolicy(each)
+      ? chosen.has(nameOf(each.object))
+      : isHeld(each, input) && !isOrphan(each, given, input, remarks),
   )
   const objects = [
     ...withoutNamesakes(held, namespace, remarks),
@@ -62,12 +78,9 @@ export async function loadCluster(
   const { chain, entries, faults } = await loadUsable({ objects, minor, isComplete })
   remarks.take({ faults })
   for (const each of entries.filter(isAdmissionRule)) checkFields(each, remarks)
-  for (const { locate } of given.filter(isWebhook)) {
-    remarks.notice(
-      'assumed',
-      'these webhooks allow everything unchanged; countersign simulate calls them',
-      locate?.('metadata.name'),
-    )
+  for (const each of given) {
+    const caveat = CAVEATS.get(kindOf(each))
+    if (caveat) remarks.notice('assumed', caveat, each.locate?.('metadata.name'))
   }
   const applied = applyPolicies({ usable: entries, given }, chain.cluster, remarks)
   const judging = new Set(
@@ -81,6 +94,8 @@ export async function loadCluster(
     exceptions: documents.filter((each) => kindOf(each) === 'PolicyException'),
     policies: [...chosen.values()].filter(({ name }) => judging.has(name)),
     knownPolicies,
+    live: given.filter(isLive),
+    sourceFiles: new Set(held.filter(isSource).map(({ locate }) => locate?.('').file)),
     libraryPolicies: new Set(fromLibraries.map(({ object }) => nameOf(object))),
   }
 }
@@ -98,6 +113,26 @@ async function imageJudgeOf(
 
 function isPolicy(input: InputObject): boolean {
   return kindOf(input) === POLICY && isAdmissionRule(input)
+}
+
+function isSource(each: GivenObject): boolean {
+  return each.from === 'files' && !['ServiceAccount', ...RBAC_KINDS].includes(kindOf(each))
+}
+
+/** A binding of either kind whose policy is missing, which is told. */
+function isOrphan(
+  each: GivenObject,
+  given: readonly GivenObject[],
+  { isComplete }: ScanInput,
+  remarks: ScanRemarks,
+): boolean {
+  const name = stringAt(each.object, 'spec', 'policyName')
+  const isItsPolicy = (other: GivenObject) =>
+    nameOf(other.object) === name && `${kindOf(other)}Binding` === kindOf(each)
+  if (isComplete || name === '' || !isAdmissionRule(each) || given.some(isItsPolicy)) return false
+  const message = `binding ${nameOf(each.object)} names the policy ${JSON.stringify(name)}, which was not given`
+  remarks.fault(message, each.locate?.('spec.policyName'))
+  return true
 }
 
 function isWebhook(input: InputObject): boolean {

@@ -1,6 +1,5 @@
 import { nameOf, withMetadata } from '../../chain/fields.ts'
 import { identityOf, placed } from '../../chain/input/cluster.ts'
-import { mergePatch } from '../../chain/merge/merge-patch.ts'
 import type { InputObject } from '../../chain/source.ts'
 import { grouped } from '../../grouped.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
@@ -8,14 +7,15 @@ import { controlOf } from '../describe.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import { type GivenObject, paramTest } from './gather.ts'
 import { isAdmissionRule, kindOf, POLICY } from './kinds.ts'
+import { isLive, reapplied } from './reapplied.ts'
 
 /** Kustomize and Helm put a namespace on these too, which the API server ignores. */
 const CLUSTER_SCOPED =
   /^(Namespace|CustomResourceDefinition|ClusterRole(Binding)?|(Priority|Runtime|Storage|Ingress)Class)$/
 
 /**
- * One object for each name. A library's params yield to the user's, and a scanned Namespace or
- * class is applied over the cluster's. Of any other two that differ, neither is used.
+ * One object for each name. A library's params yield to the user's, and what the cluster holds
+ * yields to a manifest. Of any other two that differ, neither is used.
  */
 export function withoutNamesakes(
   given: readonly GivenObject[],
@@ -25,10 +25,12 @@ export function withoutNamesakes(
   const isParam = paramTest(given.filter(isAdmissionRule))
   const all = given.map((each) => ({ ...each, object: inScope(each, namespace) }))
   const named = groupsOf(all, ({ object }) => identityOf(object)).flatMap((group) => {
-    if (group.some(isAdmissionRule)) return agreed(group, remarks)
     const own = group.filter(({ from }) => from !== 'libraries')
-    if (own.length === 0) return agreed(group, remarks)
-    return own.some(isParam) ? agreed(own, remarks) : applied(own, remarks)
+    const isRule = group.some(isAdmissionRule)
+    const rivals = isRule || own.length === 0 ? group : own
+    // A change under review must not weaken the rules that were written down to judge it.
+    const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
+    return applied(rivals, isGuarded ? isLive : ({ from }) => from === 'policies', remarks)
   })
   return withoutSharedControls(named, remarks)
 }
@@ -39,13 +41,18 @@ function inScope(input: InputObject, namespace: string | undefined): JsonObject 
     : placed(input.object, namespace)
 }
 
-function applied(group: readonly GivenObject[], remarks: ScanRemarks): GivenObject[] {
-  const parts = groupsOf(group, ({ from }) => from).map((part) => agreed(part, remarks))
-  if (parts.some((part) => part.length === 0)) return []
-  const [held, scanned] = parts.flat()
-  return held && scanned
-    ? [{ ...scanned, object: mergePatch(held.object, scanned.object) }]
-    : parts.flat()
+function applied(
+  group: readonly GivenObject[],
+  yields: (each: GivenObject) => boolean,
+  remarks: ScanRemarks,
+): GivenObject[] {
+  if (group.every(yields) || !group.some(yields)) return agreed(group, remarks)
+  const [held] = agreed(group.filter(yields), remarks)
+  const [written] = agreed(
+    group.filter((each) => !yields(each)),
+    remarks,
+  )
+  return held && written ? [reapplied(held, written, remarks)] : []
 }
 
 function agreed([first, ...others]: readonly GivenObject[], remarks: ScanRemarks): GivenObject[] {

@@ -9,6 +9,8 @@ import { type GuessedFields, watched } from './watch.ts'
 export const USER_DOUBT = 'it depends on who sends the request; give --user and --group'
 export const CLIENT_DOUBT =
   'it depends on the options that the client sends; countersign simulate sends those of kubectl'
+export const REMOVAL_DOUBT =
+  'it fails if the update removes stored fields that the manifest lacks (give the previous manifest with --old)'
 export const OLD_DOUBT = 'it depends on the stored object; give that with --old'
 
 export function namespaceDoubt(name: string): string {

@@ -1,22 +1,22 @@
-import type { RequestAttributes } from '../../chain/context.ts'
 import { stringAt } from '../../chain/fields.ts'
 import { fixedRandom } from '../../chain/generated.ts'
 import { controllerRequests } from '../../chain/input/controllers.ts'
 import { stepsOf } from '../../chain/input/objects.ts'
 import { StatusError } from '../../chain/status.ts'
+import type { ChainRequest } from '../../chain/types.ts'
 import type { JsonObject } from '../../json.ts'
 import { asWritten } from '../blame/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FaultyField } from '../report.ts'
-import { type DoubtingContext, doubtingContext } from './context.ts'
+import { doubtingContext } from './context.ts'
 import { findingOf, SERVER_LABEL } from './finding.ts'
-import { CLIENT_DOUBT, guessedFields, OLD_DOUBT, USER_DOUBT } from './guesses.ts'
+import { REMOVAL_DOUBT } from './guesses.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
 import type { ScanServer, ServedRequest } from './server.ts'
 import { ObjectVerdicts } from './verdicts.ts'
-import { watched, withWatchedFields } from './watch.ts'
+import { withWatches } from './watched-request.ts'
 
 type Hear = (judgement: PolicyJudgement, via?: string) => void
 
@@ -49,12 +49,37 @@ export class ManifestJudge {
     if (asked === undefined) {
       const reason = 'the object does not get as far as the policies'
       for (const policy of this.#names) hear({ verdict: 'skip', policy, reason })
-    } else if (this.#settings.hasControllers) {
-      // Even if the workload is refused: that finding may be waived, and must not hide its Pod's.
-      const asks = (policy: string) => this.#names.has(policy) && !verdicts.refusing.has(policy)
-      await this.#follow(asked.request.object, served.written, asks, hear)
+      return { verdicts, asked }
     }
+    const asks = (policy: string) => this.#names.has(policy) && !verdicts.refusing.has(policy)
+    // Even if the workload is refused: that finding may be waived, and must not hide its Pod's.
+    await this.#follow(asked.request.object, served.written, asks, hear)
+    if (served.afresh) await this.#askAfresh(served, served.afresh, verdicts)
     return { verdicts, asked }
+  }
+
+  /** Helm and server-side apply remove what they once wrote. A policy that would mind is unknown. */
+  async #askAfresh(
+    served: ServedRequest,
+    sent: ChainRequest,
+    verdicts: ObjectVerdicts,
+  ): Promise<void> {
+    const object = (await this.#server.serve({ ...served, sent })).seen?.object
+    if (!object || served.seen === undefined) return
+    const decided = new Set(
+      verdicts.findings
+        .filter(({ finding }) => finding.verdict !== 'warn')
+        .map(({ finding }) => finding.policy),
+    )
+    const asks = (policy: string) => this.#names.has(policy) && !decided.has(policy)
+    const hear: Hear = (judgement, via) => {
+      if (judgement.verdict !== 'fail' || decided.has(judgement.policy)) return
+      const fields = judgement.fields.map(({ path }) => ({ path }))
+      const message = `${REMOVAL_DOUBT}: ${judgement.message}`
+      verdicts.add({ ...judgement, verdict: 'unknown', message, fields }, via)
+    }
+    await this.#ask({ ...served, findings: [], seen: { ...served.seen, object } }, asks, hear)
+    await this.#follow(object, served.written, asks, hear)
   }
 
   async #ask(
@@ -97,7 +122,7 @@ export class ManifestJudge {
     asks: JudgedRequest['asks'],
     hear: Hear,
   ): Promise<void> {
-    if (owner === null) return
+    if (owner === null || !this.#settings.hasControllers) return
     const view = {
       cluster: this.#cluster.chain.cluster,
       startedAt: this.#settings.now,
@@ -121,33 +146,6 @@ export class ManifestJudge {
       const asked = await this.#ask(served, asks, passOn)
       await this.#follow(asked?.request.object ?? null, object, asks, passOn)
     }
-  }
-}
-
-function withWatches(
-  request: RequestAttributes,
-  { written, isUserKnown, isOldKnown }: ServedRequest,
-  { cluster, doubt }: DoubtingContext,
-): RequestAttributes {
-  const { user, object, oldObject, options } = request
-  const whole = <Value extends object>(value: Value, text: string) =>
-    watched(
-      value,
-      () => true,
-      () => doubt(text),
-    )
-  return {
-    ...request,
-    user: isUserKnown ? user : whole(user, USER_DOUBT),
-    object: object && withWatchedFields(object, guessedFields(request, written, cluster), doubt),
-    options:
-      options &&
-      watched(
-        options,
-        (key) => key.startsWith('field'),
-        () => doubt(CLIENT_DOUBT),
-      ),
-    oldObject: isOldKnown ? oldObject : oldObject && whole(oldObject, OLD_DOUBT),
   }
 }
 

@@ -27,7 +27,7 @@ export function reportOf(
 }
 
 function tellUnmatched(
-  { libraryPolicies }: ScanCluster,
+  { libraryPolicies, sourceFiles }: ScanCluster,
   tally: ScanTally,
   remarks: ScanRemarks,
 ): void {
@@ -37,7 +37,7 @@ function tellUnmatched(
     remarks.notice('unused-policy', `policy ${name} matched no object`, place)
   const others = unused.length - own.length
   if (others > 0) remarks.notice('info', `${others} of the libraries' policies matched no object`)
-  for (const place of tally.uncovered)
+  for (const place of tally.uncovered.filter(({ file }) => !sourceFiles.has(file)))
     remarks.notice('uncovered-file', 'no policy is about this file', place)
 }
 

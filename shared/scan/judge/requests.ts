@@ -4,10 +4,12 @@ import { identityOf, placed } from '../../chain/input/cluster.ts'
 import { requestFor } from '../../chain/input/request.ts'
 import { namespaceOf, servedAs, Unsendable } from '../../chain/input/target.ts'
 import { userNamed } from '../../chain/input/user.ts'
+import { hasLastApplied } from '../../chain/merge/last-applied.ts'
 import type { InputObject } from '../../chain/source.ts'
 import { StatusError } from '../../chain/status.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
 import { objectsIn } from '../cluster/gather.ts'
+import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import type { ScanRequest } from './server.ts'
@@ -21,17 +23,21 @@ export class ScanClient {
   readonly #anybody = userNamed()
   #hasUsedOld = false
 
-  constructor(input: ScanInput, catalog: Catalog, remarks: ScanRemarks) {
+  constructor(input: ScanInput, { chain, live }: ScanCluster, remarks: ScanRemarks) {
     this.#input = input
-    this.#catalog = catalog
+    this.#catalog = chain.cluster.catalog
     this.#remarks = remarks
     for (const each of objectsIn(input.old ?? [], remarks)) this.#addOld(each)
+    for (const { object } of live) {
+      const identity = identityOf(this.#inScope(object))
+      if (!this.#old.has(identity)) this.#old.set(identity, object)
+    }
   }
 
   /** Undefined, and a fault, if the manifest cannot be sent. */
-  requestOf({ object, input }: ScanManifest): ScanRequest | undefined {
+  requestOf({ object, input }: ScanManifest, isFromHelm: boolean): ScanRequest | undefined {
     try {
-      return this.#request(object)
+      return this.#request(object, isFromHelm)
     } catch (thrown) {
       const hasPath = thrown instanceof Unsendable || thrown instanceof DecodeError
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
@@ -50,17 +56,26 @@ export class ScanClient {
     )
   }
 
-  #request(written: JsonObject): ScanRequest {
+  #request(written: JsonObject, isFromHelm: boolean): ScanRequest {
     const { operation, user } = this.#input
     const resource = servedAs(written, this.#catalog)
-    const namespace = resource.isNamespaced ? namespaceOf(written, this.#input.namespace) : ''
+    // Unlike kubectl, Helm lets an object name another namespace than the command line does.
+    const own = isFromHelm ? stringAt(written, 'metadata', 'namespace') : ''
+    const namespace = resource.isNamespaced
+      ? own || namespaceOf(written, this.#input.namespace)
+      : ''
     const old = this.#oldOf(written, resource)
     const isOldKnown = old !== undefined || operation !== 'UPDATE'
     const stored = isOldKnown ? old : this.#inScope(written)
     const target = { resource, parent: resource, namespace, name: nameOf(written), stored }
     const settings = { manifests: [], cluster: [], operation, user: user ?? this.#anybody }
     const sent = requestFor({ object: written }, target, settings)
-    return { sent, written, isUserKnown: user !== undefined, isOldKnown }
+    const hasUnknownOwners =
+      sent.patch && old && stringAt(old, 'metadata', 'uid') !== '' && !hasLastApplied(old)
+    const afresh = hasUnknownOwners
+      ? requestFor({ object: written }, target, { ...settings, operation: 'CREATE' })
+      : undefined
+    return { sent, afresh, written, isUserKnown: user !== undefined, isOldKnown }
   }
 
   #addOld({ object: written, locate }: InputObject): void {

@@ -21,7 +21,7 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   remarks.take(input)
   const cluster = await loadCluster(input, ports, remarks)
   const waivers = await waiversOf(input, cluster, now)
-  const client = new ScanClient(input, cluster.chain.cluster.catalog, remarks)
+  const client = new ScanClient(input, cluster, remarks)
   const server = new ScanServer(cluster.chain, now, remarks)
   const judge = new ManifestJudge(cluster, server, {
     now,
@@ -29,9 +29,9 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   })
   const tally = new ScanTally(cluster.policies)
   const waiting: Waiting[] = []
-  for (const { manifest, files } of manifestsOf(input, remarks)) {
+  for (const { manifest, files, isFromHelm } of manifestsOf(input, remarks)) {
     await ports.progress?.({ objects: tally.size, files })
-    const request = client.requestOf(manifest)
+    const request = client.requestOf(manifest, isFromHelm)
     if (request === undefined) continue
     const served = await server.serve(request)
     server.keep(served)
@@ -75,11 +75,12 @@ async function judgeAll(
 function* manifestsOf(input: ScanInput, remarks: ScanRemarks) {
   const skipped = new Map<string, number>()
   for (const [files, file] of input.files.entries()) {
+    const isFromHelm = /^# Source: /m.test(file.text)
     for (const each of readManifests(file)) {
       if (!('object' in each)) remarks.fault(each.message, each.place)
       else if (isOfKinds(each.input, input.skipKinds))
         skipped.set(kindOf(each.input), (skipped.get(kindOf(each.input)) ?? 0) + 1)
-      else if (!isRule(each.input)) yield { manifest: each, files }
+      else if (!isRule(each.input)) yield { manifest: each, files, isFromHelm }
     }
   }
   for (const [kind, count] of skipped)

@@ -19,6 +19,8 @@ import { watched } from './watch.ts'
 /** A request, and how much of it the input has given. */
 export interface ScanRequest {
   sent: ChainRequest
+  /** The manifest as a new object, if nothing tells which stored fields its UPDATE removes. */
+  afresh?: ChainRequest | undefined
   written: JsonObject
   isUserKnown: boolean
   /** False for an UPDATE in which the manifest stands in for the stored object. */
@@ -49,9 +51,16 @@ export class ScanServer {
     this.#remarks = remarks
   }
 
-  async serve({ sent, written, isUserKnown, isOldKnown }: ScanRequest): Promise<ServedRequest> {
+  async serve({
+    sent,
+    afresh,
+    written,
+    isUserKnown,
+    isOldKnown,
+  }: ScanRequest): Promise<ServedRequest> {
     const served: ServedRequest = {
       sent,
+      afresh,
       written,
       isUserKnown,
       isOldKnown,

@@ -40,6 +40,11 @@ describe('a scan never passes in silence', () => {
       yamlOf({ ...policy('p', 'false'), apiVersion: 'admissionregistration.k8s.io/v2' }),
       'no matches for kind',
     ],
+    [
+      'a binding without its mutating policy',
+      yamlOf({ ...binding('good'), kind: 'MutatingAdmissionPolicyBinding' }),
+      'was not given',
+    ],
     ['a binding without its policy', yamlOf(binding('absent')), 'was not given'],
     [
       'two policies of one name',
@@ -177,4 +182,78 @@ describe('libraries', () => {
     })
     expect(report.exitCode).toBe(0)
   })
+})
+
+describe('beside a dump of the cluster', () => {
+  const live = <Each extends { metadata: object }>(each: Each, applied?: object) => ({
+    ...each,
+    metadata: {
+      ...each.metadata,
+      uid: '6f1e4c1a-0000-4000-8000-000000000000',
+      resourceVersion: '7',
+      annotations: applied && {
+        'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(applied),
+      },
+    },
+  })
+  const labels = { owner: 'shop' }
+  const [bare, labelled] = [
+    object('Namespace', 'default'),
+    object('Namespace', 'default', {}, { labels }),
+  ]
+  const owned = policy('p', "'owner' in namespaceObject.metadata.labels", about(['pods']))
+  const hasOwner = policy('p', "'owner' in object.metadata.labels")
+  const storage = (provisioner: string) => object('StorageClass', 'disk', { provisioner })
+
+  test.each([
+    [
+      'a policy of the repository replaces its stored version',
+      [pod(), policy('p', 'false')],
+      [live(policy('p', 'true'))],
+      'fail',
+    ],
+    [
+      'a Namespace loses the label that its manifest dropped',
+      [pod(), bare],
+      [owned, live(labelled, labelled)],
+      'fail',
+    ],
+    [
+      'and keeps the one that somebody else set',
+      [pod(), bare],
+      [owned, live(labelled, bare)],
+      'pass',
+    ],
+    [
+      'a stored object is updated',
+      [storage('example.com/b')],
+      [GOOD, live(storage('example.com/a'))],
+      'fail',
+    ],
+    [
+      'an update removes what kubectl applied before',
+      [bare],
+      [hasOwner, live(labelled, labelled)],
+      'fail',
+    ],
+    ['what another client would remove is unknown', [bare], [hasOwner, live(labelled)], 'unknown'],
+    ['unless the manifest has all that is needed', [labelled], [hasOwner, live(labelled)], 'pass'],
+  ])('%s', async (_, files, cluster, verdict) => {
+    const { faults, objects } = await scanned(yamlOf(...files), cluster)
+    expect([faults, objects[0]?.verdict]).toEqual([[], verdict])
+  })
+})
+
+test.each([
+  ['kubectl refuses', '', 2],
+  ['Helm takes', '---\n# Source: shop/templates/pod.yaml\n', 0],
+])('%s an object in another namespace than the given one', async (_, head, exitCode) => {
+  const text = head + yamlOf(pod({}, {}, { namespace: 'kube-system' }))
+  expect(await scanned(text, [GOOD], { namespace: 'shop' })).toMatchObject({ exitCode })
+})
+
+test('a strict scan takes a file that only gives a Namespace', async () => {
+  const files = { 'app.yaml': POD, 'ns.yaml': yamlOf(object('Namespace', 'default')) }
+  const report = await scanned(files, [policy('p', 'true', about(['pods']))], { isStrict: true })
+  expect(report.exitCode).toBe(0)
 })

@@ -1,0 +1,47 @@
+import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../../chain/fields.ts'
+import { lastApplied } from '../../chain/merge/last-applied.ts'
+import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import type { ScanRemarks } from '../remarks.ts'
+import type { GivenObject } from './gather.ts'
+
+/** True for an object as `kubectl get` prints it, among those that describe the cluster. */
+export function isLive({ object, from }: GivenObject): boolean {
+  return from === 'policies' && stringAt(object, 'metadata', 'uid') !== ''
+}
+
+/** A manifest in place of the cluster's object, which keeps its status and the labels of others. */
+export function reapplied(
+  held: GivenObject,
+  written: GivenObject,
+  remarks: ScanRemarks,
+): GivenObject {
+  const earlier = lastApplied(held.object)
+  const ofOthers = (field: string) => {
+    const own = {
+      ...objectAt(earlier, 'metadata', field),
+      ...objectAt(written.object, 'metadata', field),
+    }
+    return Object.entries(objectAt(held.object, 'metadata', field)).filter(
+      ([key]) => !Object.hasOwn(own, key),
+    )
+  }
+  const merged = (field: string) => ({
+    ...Object.fromEntries(ofOthers(field)),
+    ...objectAt(written.object, 'metadata', field),
+  })
+  const kept = ofOthers('labels').flatMap(([key]) => (key === NAMESPACE_NAME_LABEL ? [] : key))
+  const place = written.locate?.('metadata.name')
+  remarks.notice('assumed', "this is applied first, and replaces the cluster's version", place)
+  if (earlier === undefined && kept.length > 0 && held.object.kind === 'Namespace') {
+    remarks.notice(
+      'assumed',
+      `namespace ${nameOf(held.object)} keeps the labels that its manifest lacks: ${kept.join(', ')}`,
+      place,
+    )
+  }
+  const object = withMetadata(written.object, {
+    labels: merged('labels'),
+    annotations: merged('annotations'),
+  })
+  return { ...written, object: withFields(object, { status: held.object.status }) }
+}
