@@ -15,10 +15,10 @@ inputs:
     description: A baseline file. Only findings that are not in it fail.
   strict:
     description: Also fail on policies that match nothing, and on files that no policy is about.
-    default: 'false'
+    default: "false"
   fail-on-warn:
     description: Also fail on findings under the actions Warn and Audit.
-    default: 'false'
+    default: "false"
   args:
     description: More arguments of countersign scan, one per line, such as --exclude=charts.
   sarif-file:

@@ -10,7 +10,7 @@ import type { ScanNotice, ScanReport } from '#shared/scan/report.ts'
 import { refuseInterrupted } from '../common/faults.ts'
 import type { Io } from '../common/io.ts'
 import { count } from '../common/output.ts'
-import type { GatheredInput, ScanJob, ScanDelivery } from './job.ts'
+import type { GatheredInput, ScanDelivery, ScanJob } from './job.ts'
 import { diskPath, realPath } from './sources/paths.ts'
 
 type Change = Awaited<ReturnType<typeof fixFiles>>['changes'][number]

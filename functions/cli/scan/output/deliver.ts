@@ -4,7 +4,7 @@ import { STDIN } from '../../common/input.ts'
 import type { ExitCode } from '../../common/io.ts'
 import { printError } from '../../common/output.ts'
 import { packageVersion } from '../../common/package.ts'
-import type { ScanJob, ScanDelivery } from '../job.ts'
+import type { ScanDelivery, ScanJob } from '../job.ts'
 import { IGNORE_FILE } from '../sources/exclusions.ts'
 import { printChunks, writeChunks } from './write.ts'
 
