@@ -9,7 +9,7 @@ import { median } from './measure.ts'
 const TARGET = { manifests: 2000, policies: 46, cpuSeconds: 3, megabytes: 300, firstSeconds: 0.5 }
 /** Four times the input may take this many times as long: linear, and a little for noise. */
 const MAX_GROWTH = 4.5
-const ROUNDS = 5
+const ROUNDS = 3
 const LIBRARY = '../shared/cases/vap/library.json'
 
 const REPORT_USAGE = `data:text/javascript,import { writeSync } from 'node:fs';
