@@ -73,7 +73,7 @@ export async function loadCluster(
   )
   const objects = [
     ...withoutNamesakes(held, namespace, remarks),
-    ...(isComplete ? [] : assumedDefinitions(held, remarks)),
+    ...assumedDefinitions(given, remarks),
   ]
   const { chain, entries, faults } = await loadUsable({ objects, minor, isComplete })
   remarks.take({ faults })
