@@ -1,5 +1,6 @@
 import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../../chain/fields.ts'
 import { lastApplied } from '../../chain/merge/last-applied.ts'
+import type { JsonObject, JsonValue } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import type { GivenObject } from './gather.ts'
@@ -43,5 +44,13 @@ export function reapplied(
     labels: merged('labels'),
     annotations: merged('annotations'),
   })
-  return { ...written, object: withFields(object, { status: held.object.status }) }
+  return { ...written, object: withFields(object, { status: statusOf(held.object, object) }) }
+}
+
+/** Admission reads a quota's limits from its status, where a controller copies the new ones. */
+function statusOf({ kind, status }: JsonObject, written: JsonObject): JsonValue | undefined {
+  if (kind !== 'ResourceQuota' || status === undefined) return status
+  const hard = objectAt(written, 'spec', 'hard')
+  const none = Object.fromEntries(Object.keys(hard).map((name) => [name, '0']))
+  return { hard, used: { ...none, ...objectAt(status, 'used') } }
 }

@@ -153,6 +153,14 @@ describe('libraries', () => {
     })
   })
 
+  test.each([{ only: ['good'] }, { isComplete: true }])(
+    'need no CRD for their params with %j',
+    async (more) => {
+      const report = await scanned(POD, [], { ...library(GOOD, gate, params(true)), ...more })
+      expect(report).toMatchObject({ exitCode: 0, faults: [] })
+    },
+  )
+
   test('a scanned file cannot replace the params that it is judged by', async () => {
     const report = await scanned(yamlOf(pod(), params(true)), [gate, params(false)])
     expect(report).toMatchObject({ exitCode: 2, counts: { pass: 0 } })
@@ -203,6 +211,8 @@ describe('beside a dump of the cluster', () => {
   ]
   const owned = policy('p', "'owner' in namespaceObject.metadata.labels", about(['pods']))
   const hasOwner = policy('p', "'owner' in object.metadata.labels")
+  const quota = (pods: number) => object('ResourceQuota', 'few', { spec: { hard: { pods } } })
+  const status = { hard: { pods: 5 }, used: { pods: 2 } }
   const storage = (provisioner: string) => object('StorageClass', 'disk', { provisioner })
 
   test.each([
@@ -234,6 +244,12 @@ describe('beside a dump of the cluster', () => {
       'an update removes what kubectl applied before',
       [bare],
       [hasOwner, live(labelled, labelled)],
+      'fail',
+    ],
+    [
+      'a quota gets its new limit, and keeps its usage',
+      [pod(), quota(2)],
+      [GOOD, live({ ...quota(5), status })],
       'fail',
     ],
     ['what another client would remove is unknown', [bare], [hasOwner, live(labelled)], 'unknown'],
