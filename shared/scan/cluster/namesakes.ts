@@ -27,7 +27,8 @@ export function withoutNamesakes(
   const named = groupsOf(all, ({ object }) => identityOf(object)).flatMap((group) => {
     const own = group.filter(({ from }) => from !== 'libraries')
     const isRule = group.some(isAdmissionRule)
-    const rivals = isRule || own.length === 0 ? group : own
+    // Nobody applies a library, so it replaces nothing that the cluster holds.
+    const rivals = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
     // A change under review must not weaken the rules that were written down to judge it.
     const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
     return applied(rivals, isGuarded ? isLive : ({ from }) => from === 'policies', remarks)

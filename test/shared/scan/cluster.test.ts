@@ -213,6 +213,7 @@ describe('beside a dump of the cluster', () => {
   const hasOwner = policy('p', "'owner' in object.metadata.labels")
   const quota = (pods: number) => object('ResourceQuota', 'few', { spec: { hard: { pods } } })
   const status = { hard: { pods: 5 }, used: { pods: 2 } }
+  const lenient = library(policy('p', 'true'))
   const storage = (provisioner: string) => object('StorageClass', 'disk', { provisioner })
 
   test.each([
@@ -257,6 +258,11 @@ describe('beside a dump of the cluster', () => {
   ])('%s', async (_, files, cluster, verdict) => {
     const { faults, objects } = await scanned(yamlOf(...files), cluster)
     expect([faults, objects[0]?.verdict]).toEqual([[], verdict])
+  })
+
+  test('a library does not replace the stored policy of the same name', async () => {
+    const report = await scanned(POD, [live(policy('p', 'false')), binding('p')], lenient)
+    expect(report.exitCode).toBe(1)
   })
 })
 
