@@ -1,6 +1,5 @@
 import { objectAt } from '#shared/chain/fields.ts'
-import { contradictionIn, FIELD_VALIDATION } from '#shared/chain/input/flags.ts'
-import { userNamed } from '#shared/chain/input/user.ts'
+import { contradictionIn, settingsFrom } from '#shared/chain/input/flags.ts'
 import { abortable } from './abort.ts'
 import { answerers } from './answers.ts'
 import {
@@ -50,23 +49,8 @@ export async function simulate(
 }
 
 function settingsOf(options: CheckedOptions<typeof READERS>): SimulateArguments['settings'] {
-  const { operation, namespace, subresource, dryRun, body, patch, patchType } = options
-  const contradiction = contradictionIn({ ...options, old: options.old?.[0] }, operation)
+  const contradiction = contradictionIn({ ...options, old: options.old?.[0] }, options.operation)
   if (contradiction !== undefined)
     throw new TypeError(contradiction.replace('--patch-type', 'patchType').replaceAll('--', ''))
-  const type = patchType ?? (Array.isArray(patch) ? 'json' : 'strategic')
-  return {
-    operation,
-    namespace,
-    subresource,
-    dryRun,
-    body,
-    user: userNamed(options.user, options.group),
-    patch: patch === undefined ? undefined : { type, body: patch },
-    isServerSide: patchType === 'apply',
-    isComplete: options.complete,
-    hasControllers: options.controllers,
-    fieldValidation: FIELD_VALIDATION[options.validate ?? 'strict'],
-    minor: options.kubernetes,
-  }
+  return { ...settingsFrom(options), minor: options.kubernetes }
 }

@@ -1,9 +1,8 @@
 import { parseDuration } from '#functions/door/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { readInputDocuments } from '#shared/chain/input/documents.ts'
-import { contradictionIn, FIELD_VALIDATION } from '#shared/chain/input/flags.ts'
+import { contradictionIn, settingsFrom } from '#shared/chain/input/flags.ts'
 import type { SimulationInput } from '#shared/chain/input/options.ts'
-import { userNamed } from '#shared/chain/input/user.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
 import { badInput, refuseFaults } from '../common/faults.ts'
 import { operationOf } from '../common/flags.ts'
@@ -25,21 +24,9 @@ export async function requestSettings(
   const patch = await valueGiven(io, '--patch', options.patch)
   const body = await valueGiven(io, '--body', options.body)
   if (body !== undefined && !isJsonObject(body)) throw badInput('--body: expected a map')
-  const { namespace, subresource, dryRun, patchType } = options
-  const type = patchType ?? (Array.isArray(patch) ? 'json' : 'strategic')
   return {
-    operation,
-    namespace,
-    subresource,
-    dryRun,
-    body,
-    user: userNamed(options.user, options.group),
-    patch: patch === undefined ? undefined : { type, body: patch },
-    isServerSide: patchType === 'apply',
+    ...settingsFrom({ ...options, operation, patch, body }),
     isCollection: options.all,
-    isComplete: options.complete,
-    hasControllers: options.controllers,
-    fieldValidation: FIELD_VALIDATION[options.validate],
     timeoutMs: timeoutOf(options),
   }
 }
