@@ -3,6 +3,7 @@ import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
 import { nameOf, stringAt } from '../fields.ts'
+import { NAMESPACES } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import { resourceText } from '../status.ts'
 
@@ -30,6 +31,12 @@ export function bareNamespace(name: string): JsonObject {
     spec: { finalizers: ['kubernetes'] },
     status: { phase: 'Active' },
   }
+}
+
+/** Unlike `context.namespace`, this never guesses. */
+export function givenNamespace(cluster: ClusterState, name: string): JsonObject | undefined {
+  const isImplied = cluster.isComplete && SYSTEM_NAMESPACES.has(name)
+  return cluster.get(NAMESPACES, '', name) ?? (isImplied ? bareNamespace(name) : undefined)
 }
 
 export function namespaceAssumption(name: string): string {

@@ -5,13 +5,12 @@ import type { Answerer } from '../answerer.ts'
 import { changesBetween } from '../changes.ts'
 import type { ClusterState } from '../context.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
-import { NAMESPACES } from '../match.ts'
 import { type ServerStatus, StatusError } from '../status.ts'
 import type { StepReport, TraceStage, TraceStep } from '../trace.ts'
 import type { ChainObserver, ChainPorts, ChainResult } from '../types.ts'
 import { HookAllowance } from '../webhooks/allowance.ts'
 import type { HookContext } from '../webhooks/hook.ts'
-import { bareNamespace, namespaceAssumption, SYSTEM_NAMESPACES } from './cluster.ts'
+import { bareNamespace, givenNamespace, namespaceAssumption } from './cluster.ts'
 import { warningHeaders } from './warnings.ts'
 
 /** The state of one request: its simulated clock, and everything that the stages report. */
@@ -87,10 +86,8 @@ export class RequestRun implements HookContext {
   }
 
   namespace(name: string): JsonObject | undefined {
-    const given = this.cluster.get(NAMESPACES, '', name)
-    if (given !== undefined) return given
-    if (this.cluster.isComplete)
-      return SYSTEM_NAMESPACES.has(name) ? bareNamespace(name) : undefined
+    const given = givenNamespace(this.cluster, name)
+    if (given || this.cluster.isComplete) return given
     this.assume(namespaceAssumption(name))
     return bareNamespace(name)
   }

@@ -3,11 +3,10 @@ import type { ClusterState } from '../../chain/context.ts'
 import { fieldAt, objectAt } from '../../chain/fields.ts'
 import { inVersionOf } from '../../chain/input/target.ts'
 import { NAMESPACES } from '../../chain/match.ts'
-import { bareNamespace, SYSTEM_NAMESPACES } from '../../chain/server/cluster.ts'
+import { givenNamespace } from '../../chain/server/cluster.ts'
 import { resourceText } from '../../chain/status.ts'
 import type { ClusterSession, Collection } from '../../cluster/types.ts'
 import { AdmissionError } from '../../errors.ts'
-import type { JsonObject } from '../../json.ts'
 
 /** Answers the lookups of image policies from the input, and throws where that does not tell. */
 export function lookupsIn(cluster: ClusterState): ClusterSession {
@@ -60,12 +59,6 @@ export function lookupsIn(cluster: ClusterState): ClusterSession {
     resourceOf: async (apiVersion, kind) =>
       catalog.resourceOf(apiVersion, kind)?.gvr.resource ?? unserved(`${apiVersion} ${kind}`),
   }
-}
-
-/** Unlike `context.namespace`, this never guesses. */
-export function givenNamespace(cluster: ClusterState, name: string): JsonObject | undefined {
-  const isImplied = cluster.isComplete && SYSTEM_NAMESPACES.has(name)
-  return cluster.get(NAMESPACES, '', name) ?? (isImplied ? bareNamespace(name) : undefined)
 }
 
 function refuse(message: string): never {

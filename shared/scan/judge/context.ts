@@ -1,6 +1,5 @@
 import type { ChainContext, ClusterState } from '../../chain/context.ts'
-import { NAMESPACES } from '../../chain/match.ts'
-import { bareNamespace, SYSTEM_NAMESPACES } from '../../chain/server/cluster.ts'
+import { bareNamespace, givenNamespace } from '../../chain/server/cluster.ts'
 import { pastContext } from '../../chain/server/stored.ts'
 import { StatusError } from '../../chain/status.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
@@ -34,9 +33,9 @@ export function doubtingContext(cluster: ClusterState, now: number): DoubtingCon
     },
     assume: (text: string) => doubt(assumptionDoubt(text)),
     namespace(name: string) {
-      const given = cluster.get(NAMESPACES, '', name)
-      if (given || (cluster.isComplete && !SYSTEM_NAMESPACES.has(name))) return given
-      if (!cluster.isComplete) doubt(namespaceDoubt(name))
+      const given = givenNamespace(cluster, name)
+      if (given || cluster.isComplete) return given
+      doubt(namespaceDoubt(name))
       return bareNamespace(name)
     },
     charge(cost: number) {
