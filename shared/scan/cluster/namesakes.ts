@@ -1,7 +1,7 @@
 import { nameOf, withMetadata } from '../../chain/fields.ts'
 import { identityOf, placed } from '../../chain/input/cluster.ts'
 import type { InputObject } from '../../chain/source.ts'
-import { grouped } from '../../grouped.ts'
+import { groupsOf } from '../../grouped.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
 import { controlOf } from '../describe.ts'
 import type { ScanRemarks } from '../remarks.ts'
@@ -74,7 +74,7 @@ function withoutSharedControls(all: GivenObject[], remarks: ScanRemarks): GivenO
   for (const group of groupsOf(labelled, (each) => controlOf(each).toLowerCase())) {
     const [first, ...rivals] = group
     // The user's own policies may share a label: the cluster applies them all.
-    if (first === undefined || !group.some(({ from }) => from === 'libraries')) continue
+    if (!group.some(({ from }) => from === 'libraries')) continue
     for (const rival of rivals) {
       const message = `control ${controlOf(first)} is claimed by both ${nameOf(rival.object)} and ${nameOf(first.object)} at ${whereIs(first)}, so neither is used; --skip one by its name`
       remarks.fault(message, rival.locate?.('metadata.labels.controlId'))
@@ -91,8 +91,4 @@ function subjectOf(input: InputObject): string {
 function whereIs({ locate }: InputObject): string {
   const place = locate?.('metadata.name')
   return `${place?.file}:${place?.line}`
-}
-
-function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[][] {
-  return [...grouped(items, keyOf).values()]
 }

@@ -1,6 +1,7 @@
+import { grouped } from '../../grouped.ts'
 import { objectText } from '../names.ts'
 import { API_SERVER, type ScanFinding, type ScannedObject, type ScanReport } from '../report.ts'
-import { grouped, overlapWith, pathKey } from './edit.ts'
+import { overlapWith, pathKey } from './edit.ts'
 import type { WantedEdit } from './wanted.ts'
 
 function checkKey({ policy, binding, param, check, via, verdict }: ScanFinding): string {

@@ -1,6 +1,7 @@
+import { grouped } from '../../grouped.ts'
 import type { ScannedObject } from '../report.ts'
 import { futileEdits, harmText, newFindings } from './compare.ts'
-import { type FieldEdit, grouped, halves, overlapWith, pathKey, patternKey } from './edit.ts'
+import { type FieldEdit, halves, overlapWith, pathKey, patternKey } from './edit.ts'
 import { type WantedEdit, wantedEdits } from './wanted.ts'
 
 /** Why a batch of edits is taken back, and which of them the scan points at. */

@@ -1,8 +1,9 @@
+import { grouped } from '../../grouped.ts'
 import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
 import type { ScanFile } from '../input.ts'
 import type { ScannedObject, ScanReport } from '../report.ts'
 import { harmBetween } from './compare.ts'
-import { grouped, halves } from './edit.ts'
+import { halves } from './edit.ts'
 import type { FixSetback, Repair } from './repair.ts'
 import { editFile } from './text/file.ts'
 

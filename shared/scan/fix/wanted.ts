@@ -1,5 +1,6 @@
+import { grouped } from '../../grouped.ts'
 import type { FieldFix, ScanFinding, ScannedObject, ScanRegion } from '../report.ts'
-import { type FieldEdit, grouped, lineageKeys, pathKey } from './edit.ts'
+import { type FieldEdit, lineageKeys, pathKey } from './edit.ts'
 
 /** An edit and the findings that ask for it. */
 export interface WantedEdit extends FieldEdit {

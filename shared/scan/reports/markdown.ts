@@ -1,5 +1,6 @@
 import { counted, numberText } from '../../chain/display/numbers.ts'
 import type { InputFault } from '../../chain/source.ts'
+import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import {
   MAX_FOLDED_ITEMS,
   MAX_MARKDOWN_CHARS,
@@ -9,13 +10,7 @@ import { objectText } from '../names.ts'
 import type { ScanReport } from '../report.ts'
 import { chunked } from './common/chunks.ts'
 import { printable, withoutCommands } from './common/escape.ts'
-import {
-  findingsOf,
-  firstFew,
-  groupsOf,
-  type NonEmpty,
-  type ObjectFinding,
-} from './common/groups.ts'
+import { findingsOf, firstFew, type ObjectFinding } from './common/groups.ts'
 import { plainNotices, problemsOf } from './common/problems.ts'
 import {
   type FindingStatus,

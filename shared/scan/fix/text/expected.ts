@@ -1,5 +1,6 @@
+import { grouped } from '../../../grouped.ts'
 import { getOwn, isJsonObject, type JsonValue, setOwn } from '../../../json.ts'
-import { type FieldEdit, grouped } from '../edit.ts'
+import type { FieldEdit } from '../edit.ts'
 
 export function memberOf(
   holder: JsonValue | undefined,

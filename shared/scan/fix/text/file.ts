@@ -1,4 +1,4 @@
-import { grouped } from '../edit.ts'
+import { grouped } from '../../../grouped.ts'
 import { editDocument, type ObjectEdits } from './document.ts'
 import { spliced } from './source.ts'
 

@@ -1,6 +1,7 @@
 import { isCollection, isMap, isPair, type YAMLMap, type YAMLSeq } from 'yaml'
+import { grouped } from '../../../grouped.ts'
 import type { FieldSteps } from '../../report.ts'
-import { type FieldEdit, grouped } from '../edit.ts'
+import type { FieldEdit } from '../edit.ts'
 import { type EditedSource, insertion, startOf, type TextSplice } from './source.ts'
 
 type Parent = YAMLMap | YAMLSeq

@@ -1,3 +1,4 @@
+import type { NonEmpty } from '../../../grouped.ts'
 import {
   MAX_EXCERPT_CHARS,
   MAX_EXCERPT_PARENTS,
@@ -6,7 +7,6 @@ import {
 import type { ScanFile } from '../../input.ts'
 import type { ScanFinding, ScannedObject } from '../../report.ts'
 import { printable } from './escape.ts'
-import type { NonEmpty } from './groups.ts'
 import { isConfidential } from './secrets.ts'
 
 /**

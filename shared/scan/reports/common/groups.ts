@@ -1,26 +1,10 @@
+import type { NonEmpty } from '../../../grouped.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan-reports.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../../report.ts'
-
-export type NonEmpty<Item> = [Item, ...Item[]]
 
 export interface ObjectFinding {
   object: ScannedObject
   finding: ScanFinding
-}
-
-/** The items with equal keys, in the order of their first appearance. */
-export function groupsOf<Item>(
-  items: Iterable<Item>,
-  keyOf: (item: Item) => unknown,
-): NonEmpty<Item>[] {
-  const groups = new Map<unknown, NonEmpty<Item>>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return [...groups.values()]
 }
 
 /** The findings that are not waived, or those that `isWanted` picks, each with its object. */

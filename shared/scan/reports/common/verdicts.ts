@@ -1,5 +1,5 @@
+import { groupsOf } from '../../../grouped.ts'
 import type { ScanFinding, ScannedObject, VerdictCounts } from '../../report.ts'
-import { groupsOf } from './groups.ts'
 import { type FindingStatus, statusOf } from './summary.ts'
 import { waiverText } from './words.ts'
 
