@@ -6,12 +6,15 @@ import type { Outside } from './outside.ts'
 import type { Setup } from './project.ts'
 import { succeeded } from './workspace.ts'
 
+/** Kubernetes 1.34 drops image volumes from a Pod unless this gate is on. */
+const IMAGE_VOLUMES = '--feature-gates=ImageVolume=true'
+
 export type Stage = Awaited<ReturnType<typeof startStage>>
 
 /** A cluster, and the ways to connect it with what is outside. */
 export async function startStage(outside: Outside, serverFlags: readonly string[]) {
   const { workspace, tls, project, functions } = outside
-  const plane = await startControlPlane(workspace, tls, serverFlags)
+  const plane = await startControlPlane(workspace, tls, [IMAGE_VOLUMES, ...serverFlags])
   const neighbours = await startNeighbours(workspace, tls, plane.api)
   let applied = ''
   let namespaces = 0
