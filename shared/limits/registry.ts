@@ -70,19 +70,28 @@ export const REGISTRY_CALL_TIMEOUT_MS = 5000
 export const DETOUR_TIMEOUT_MS = 1000
 
 /**
- * A host is marked silent after this long without an answer, milliseconds: registries answer in
+ * A repository is marked silent after this long without an answer, milliseconds: registries answer in
  * tenths of a second, and a deadline may end a call early.
  */
 export const SILENT_AFTER_MS = 1000
 
 /**
- * How long calls to a silent host fail at once, milliseconds: the webhooks of one request follow
+ * How long calls to what is silent fail at once, milliseconds: the webhooks of one request follow
  * each other faster than that.
  */
 export const SILENCE_MS = 5000
 
-/** Silent hosts that one seal names: more registries than the images of any object are from. */
-export const MAX_SILENT_HOSTS = 20
+/**
+ * Wait for the ping that tells a hanging repository from a registry that is down, milliseconds: a
+ * wrong "down" denies every team's images, so there is room for a new connection to a busy registry.
+ */
+export const PING_TIMEOUT_MS = 2000
+
+/** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
+export const MAX_SERVICE_NAME_CHARS = 300
+
+/** Silent repositories and registries that one seal names: more than a review has time to wait for. */
+export const MAX_SILENT_TARGETS = 20
 
 /** Tries of one registry or KMS call, the first included; only throttling and 5xx are tried again. */
 export const MAX_TRIES = 2

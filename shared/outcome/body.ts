@@ -27,7 +27,7 @@ export interface SealBody {
  *
  * A fact about an attestation has two more indices, into `attestations` and `blobs: [[digest,
  * size]]`. These tables exist only with such facts, and a reader that predates them refuses the
- * body. `record` and `silent: [[host, milliseconds]]` are optional, and older readers ignore them.
+ * body. `record` and `silent: [[name, milliseconds]]` are optional, and older readers ignore them.
  *
  * A fact's digest is the suffix of its image; facts about unpinned images are left out. Throws
  * `SEAL_TOO_LARGE`.
@@ -131,8 +131,8 @@ export function decodeBody(bytes: Uint8Array): SealBody {
 }
 
 function readSilent(row: JsonValue): [string, number] {
-  const [host, waitedMs] = tuple(row, ['string', 'number'])
-  return [text(host), Number(waitedMs)]
+  const [name, waitedMs] = tuple(row, ['string', 'number'])
+  return [text(name), Number(waitedMs)]
 }
 
 function readAttestor(row: JsonValue): Pick<Fact, 'attestor' | 'inputsHash'> {

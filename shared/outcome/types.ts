@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import type { SilentHost } from '../registry/silence.ts'
+import type { SilentTarget } from '../registry/silence.ts'
 
 /**
  * A host call that succeeded, for exactly this policy, attestor, image string and digest. Failures
@@ -36,8 +36,8 @@ export interface Outcomes {
   facts: readonly Fact[]
   /** SHA-256 hex of the outcomes annotation written with the seal, which authenticates it. */
   record?: string
-  /** Hosts of registries that did not answer. */
-  silent?: readonly SilentHost[]
+  /** Repositories and registries that did not answer. */
+  silent?: readonly SilentTarget[]
 }
 
 /** What a seal is bound to besides its body; recomputed from the request by whoever opens it. */

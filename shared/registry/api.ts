@@ -13,6 +13,7 @@ import {
 } from './fetch.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, OCI_INDEX, readManifest } from './manifest.ts'
 import { distinct, entriesUnderTag, listReferrers } from './referrers.ts'
+import type { BreakerTarget } from './silence.ts'
 import type { Descriptor, Manifest, Referrers, Repository } from './types.ts'
 
 export interface RegistryApiOptions {
@@ -50,7 +51,7 @@ export class RegistryApi {
       // It is not kept, so it does not count against the review's bytes.
       const context = { ...this.#context, onBytes: () => undefined }
       const response = await this.#options.fetch(
-        { url, headers, authorization, maxBytes: length },
+        { url, headers, authorization, maxBytes: length, target: targetOf(repository, url) },
         context,
       )
       return response.status === 206 ? response.body : undefined
@@ -91,7 +92,9 @@ export class RegistryApi {
       const request = { url: page, accept: OCI_INDEX, maxBytes: MAX_MANIFEST_BYTES }
       const response = await this.#get(repository, { ...request, staysOnOrigin: page === url })
       if (response.leavesTo === undefined) return response
-      detour = await followDetour(response.leavesTo, digest, (request) => this.#fetch(request))
+      detour = await followDetour(response.leavesTo, digest, (request) =>
+        this.#fetch(repository, request),
+      )
       return detour.page ?? response
     })
     if (listed !== undefined) return listed
@@ -150,17 +153,18 @@ export class RegistryApi {
   /** Logs in when challenged. */
   async #send(repository: Repository, request: GuardedRequest): Promise<GuardedResponse> {
     const authorization = await this.#auth.authorization(repository)
-    const first = await this.#fetch({ ...request, authorization })
+    const first = await this.#fetch(repository, { ...request, authorization })
     // A challenge from another origin, after a redirect, is not the registry's.
     if (first.status !== 401 || first.url.origin !== request.url.origin) return first
     const challenge = first.headers.get('www-authenticate')
     if (request.head && challenge === null) return first
     const renewed = await this.#auth.renew(repository, authorization, challenge)
-    return this.#fetch({ ...request, authorization: renewed })
+    return this.#fetch(repository, { ...request, authorization: renewed })
   }
 
-  #fetch(request: GuardedRequest): Promise<GuardedResponse> {
-    return this.#options.fetch(request, this.#context)
+  #fetch(repository: Repository, request: GuardedRequest): Promise<GuardedResponse> {
+    const target = targetOf(repository, request.url)
+    return this.#options.fetch({ ...request, target }, this.#context)
   }
 
   /** The names are checked again here, where they become a path: `..` would leave the repository a token is for. */
@@ -178,6 +182,12 @@ function assertOk(response: GuardedResponse, what: string): void {
   if (response.status === 200) return
   const said = `${response.status}${errorCodeOf(response)}`
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`)
+}
+
+/** A registry may forward to another host. That one is told apart by who sent us there. */
+function targetOf(repository: Repository, url: URL): BreakerTarget {
+  const name = url.host === repository.host ? repository.repository : nameOf(repository)
+  return { service: url.host, repository: name, pingUrl: new URL('/v2/', url) }
 }
 
 function nameOf(repository: Repository): string {

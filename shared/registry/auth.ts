@@ -144,6 +144,7 @@ class ReviewAuth implements SessionAuth {
       realm,
       service: challenge.params.get('service'),
       scope: `repository:${where.repository}:${this.#options.actions ?? 'pull'}`,
+      repository: `${where.host}/${where.repository}`,
       basic: credential?.kind === 'basic' ? basicHeader(credential) : undefined,
       refreshToken: credential?.kind === 'identity' ? credential.token : undefined,
     }

@@ -44,7 +44,6 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
     random: options.random ?? Math.random,
     addresses,
     callTimeoutMs: options.callTimeoutMs ?? REGISTRY_CALL_TIMEOUT_MS,
-    heedsSilence: true,
   })
   const tokenHosts = options.tokenHosts ?? {}
   const authWith = createAuth({ fetch, addresses, now, tokenHosts })

@@ -4,13 +4,14 @@ import {
   MAX_ERROR_BYTES,
   MAX_REDIRECTS,
   MAX_TRIES,
+  PING_TIMEOUT_MS,
   REGISTRY_RETRY_DELAY_MS,
 } from '../limits/registry.ts'
 import type { FetchHeaders, FetchInit, FetchPort, FetchResponse } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
-import type { Silence } from './silence.ts'
+import type { BreakerTarget, Silence } from './silence.ts'
 
 /** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
 export interface CallContext {
@@ -21,7 +22,7 @@ export interface CallContext {
   onRequest(): void
   /** Called for every body chunk; throws when the review's budget is spent. */
   onBytes(count: number): void
-  /** Fails calls to unresponsive hosts at once. Without it every call waits for its timeout. */
+  /** Fails calls to unresponsive repositories at once. Without it every call waits for its timeout. */
   silence?: Silence
   /** Added to the timeout of a call whose body is known to be large, milliseconds. */
   extraMs?: number
@@ -47,6 +48,11 @@ export interface GuardedRequest {
   staysOnOrigin?: boolean
   /** For a call that the review can do without: one try, and at most this many milliseconds. */
   onceWithinMs?: number
+  /**
+   * Puts the call under the context's circuit breaker. Only for calls that fail closed: under
+   * `softfail` an unreachable revocation service admits the image.
+   */
+  target?: BreakerTarget
 }
 
 export interface GuardedResponse {
@@ -80,11 +86,6 @@ export interface GuardedFetchOptions {
   tries?: number
   /** Timeout of the whole call, including redirects, body, retry and backoff. */
   callTimeoutMs: number
-  /**
-   * Opts in to failing fast on unresponsive hosts. Only for calls that fail closed: under
-   * `softfail` an unreachable revocation service admits the image.
-   */
-  heedsSilence?: boolean
 }
 
 /** A response or a retryable failure; `waitMs` is from `Retry-After`. */
@@ -107,9 +108,22 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
           what,
           (signal) => attemptAll(request, { ...context, signal }, options, what),
         )
-      const silence = options.heedsSilence ? context.silence : undefined
-      return silence?.guard(request.url.host, what, run, context.signal) ?? run()
+      const { target, onceWithinMs } = request
+      const { silence, signal } = context
+      // A call that is given less time than usual must not cut anything off.
+      if (silence === undefined || target === undefined || onceWithinMs !== undefined) return run()
+      const ping = () => pingOnce(target.pingUrl, context, options)
+      return silence.guard({ target, what, run, ping, signal })
     })
+}
+
+/** Asks without a login and takes any status for an answer. It uses the connection slot of its caller. */
+function pingOnce(url: URL, context: CallContext, options: GuardedFetchOptions): Promise<void> {
+  const request = { url, maxBytes: 0 }
+  return withTimeout(context.signal, PING_TIMEOUT_MS, nameOf(request), async (signal) => {
+    options.addresses.check(url)
+    discard(await options.fetch(url.href, initOf(request, undefined, signal)))
+  })
 }
 
 /** The error code of a registry's error body, such as ` MANIFEST_UNKNOWN`, or nothing. Its prose could hold anything, so it is not passed on. */
@@ -125,11 +139,10 @@ export function errorCodeOf(response: GuardedResponse): string {
   }
 }
 
-/** A host that is given less time than usual is not marked as silent for it. */
 function optionsFor(request: GuardedRequest, usual: GuardedFetchOptions): GuardedFetchOptions {
   if (request.onceWithinMs === undefined) return usual
   const callTimeoutMs = Math.min(request.onceWithinMs, usual.callTimeoutMs)
-  return { ...usual, tries: 1, callTimeoutMs, heedsSilence: false }
+  return { ...usual, tries: 1, callTimeoutMs }
 }
 
 async function attemptAll(
@@ -190,7 +203,7 @@ async function followRedirects(
     options.addresses.check(url)
     context.onRequest()
     const response = await options.fetch(url.href, initOf(request, authorization, context.signal))
-    context.silence?.heard(url.host)
+    if (request.target !== undefined) context.silence?.heard(request.target)
     const location = redirectOf(response)
     if (location === undefined) {
       return { url, ...(await readResponse(response, request, context, what)) }

@@ -3,73 +3,195 @@ import { AdmissionError } from '../errors.ts'
 import { REGISTRY_CALL_TIMEOUT_MS, SILENCE_MS, SILENT_AFTER_MS } from '../limits/registry.ts'
 import { ANSWERED } from '../timeout.ts'
 
-/** An unresponsive host, and how long a call waited for it. */
-export type SilentHost = readonly [host: string, waitedMs: number]
+/** What did not answer, as `SERVICE` or `SERVICE REPOSITORY`, and how long a call waited for it. */
+export type SilentTarget = readonly [name: string, waitedMs: number]
 
-/** The requesting cluster, and the hosts that timed out in an earlier webhook of the request. */
+/** The requesting cluster, and what timed out in an earlier webhook of the request. */
 export interface Requester {
   cluster: string
-  silent: readonly SilentHost[]
+  silent: readonly SilentTarget[]
   /** The request's time budget. */
   timeMs: number | undefined
 }
 
-/** One request's view of the circuit breaker for unresponsive hosts. */
+/** Whom a call asks, and about what. */
+export interface BreakerTarget {
+  /** The host of a registry, or the host and path of a token service. It has no space. */
+  service: string
+  repository: string
+  /** An address of the service that it answers without looking at any repository. */
+  pingUrl: URL
+}
+
+/** A call under the circuit breaker. */
+export interface BreakerCall<T> {
+  target: BreakerTarget
+  /** Names the call in messages. */
+  what: string
+  run(): Promise<T>
+  /** Asks `pingUrl`, and throws if there is no answer. */
+  ping(): Promise<void>
+  signal?: AbortSignal
+}
+
+/** One request's view of the circuit breaker. */
 export interface Silence {
-  /** Milliseconds waited, by host: those that timed out here or are known to be unresponsive. */
-  readonly hosts: ReadonlyMap<string, number>
-  /** Records that the host responded, with any status. */
-  heard(host: string): void
+  /** Milliseconds waited, by name: what timed out here or is known to be unresponsive. */
+  readonly targets: ReadonlyMap<string, number>
+  /** Records that a call was answered, with any status. */
+  heard(target: BreakerTarget): void
   /**
-   * Runs a call and records a timeout. Throws `REGISTRY_UNREACHABLE` at once if the host is known
-   * to be unresponsive. A call that ends because its review is answered records nothing.
+   * Runs a call and records a timeout. Throws `REGISTRY_UNREACHABLE` at once if its repository or
+   * service is known to be unresponsive. A call that ends because its review is answered records
+   * nothing.
    */
-  guard<T>(host: string, what: string, run: () => Promise<T>, signal?: AbortSignal): Promise<T>
+  guard<T>(call: BreakerCall<T>): Promise<T>
+}
+
+/** What the requests of one isolate know together. Keys start with the cluster, except in `answers`. */
+interface BreakerState {
+  now: () => number
+  /** Milliseconds waited for what is cut off. */
+  silent: Cache<number>
+  /** Milliseconds waited for a repository, by its service, if that has answered nothing since. */
+  suspects: Cache<number>
+  /** The sequence number of the last answer, by name. */
+  answers: Cache<number>
+  sequence: number
 }
 
 /**
- * A circuit breaker per cluster and host. It opens for a few seconds when a call fails after a long
- * wait in which the host answered no other call. Otherwise the cluster's next webhook would wait
- * too, and have no time left to report why. Only a real wait opens it, so steady traffic cannot
- * hold it open.
+ * A circuit breaker per cluster. It cuts a repository off for a few seconds when a call fails after
+ * a long wait in which no other call about it was answered. Otherwise the cluster's next webhook
+ * would wait too, and have no time left to report why. Only a real wait opens it, so steady traffic
+ * cannot hold it open.
+ *
+ * One such wait does not tell a hanging repository from a registry that is down. So the next call
+ * about another repository pings the service first, which is cut off as a whole if that fails too.
  */
 export function rememberSilence(now: () => number): (requester: Requester) => Silence {
-  const silent = new Cache<number>()
-  /** Sequence number of each host's last response: one slow manifest is not an outage. */
-  const lastAnswers = new Cache<number>()
-  let answers = 0
-  return ({ cluster, silent: reported, timeMs = REGISTRY_CALL_TIMEOUT_MS }) => {
+  const state: BreakerState = {
+    now,
+    silent: new Cache(),
+    suspects: new Cache(),
+    answers: new Cache(),
+    sequence: 0,
+  }
+  return (requester) => new RequestSilence(state, requester)
+}
+
+class RequestSilence implements Silence {
+  readonly targets: Map<string, number>
+  readonly #state: BreakerState
+  readonly #cluster: string
+  readonly #reported: readonly SilentTarget[]
+  /** Shorter waits of others do not count for this request. */
+  readonly #enoughMs: number
+  readonly #pings = new Map<string, Promise<void>>()
+
+  constructor(state: BreakerState, { cluster, silent, timeMs }: Requester) {
+    this.#state = state
+    this.#cluster = cluster
     // A request with a much longer timeout tries anyway: a webhook with a short one must not mark a
     // slow registry as down for all.
-    const enoughMs = Math.min(timeMs, REGISTRY_CALL_TIMEOUT_MS) - SILENT_AFTER_MS
-    const hosts = new Map(reported.filter(([, waitedMs]) => waitedMs >= enoughMs))
-    return {
-      hosts,
-      heard(host) {
-        lastAnswers.set(host, ++answers, Number.POSITIVE_INFINITY)
-        silent.delete(`${cluster} ${host}`)
-      },
-      async guard(host, what, run, signal) {
-        const [key, since, before] = [`${cluster} ${host}`, now(), answers]
-        const knownMs = silent.get(key, since)
-        if (knownMs !== undefined && knownMs >= enoughMs) hosts.set(host, knownMs)
-        if (hosts.has(host)) {
-          throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: no answer a moment ago`)
-        }
-        try {
-          return await run()
-        } catch (thrown) {
-          const isHeard = (lastAnswers.get(host, since) ?? 0) > before
-          const waitedMs = Math.floor(now() - since)
-          if (!isHeard && waitedMs >= SILENT_AFTER_MS && signal?.reason !== ANSWERED) {
-            // A review that first waited for another's call has waited less in its own.
-            const longestMs = Math.max(waitedMs, silent.get(key, now()) ?? 0)
-            silent.set(key, longestMs, now() + SILENCE_MS)
-            hosts.set(host, longestMs)
-          }
-          throw thrown
-        }
-      },
+    this.#enoughMs =
+      Math.min(timeMs ?? REGISTRY_CALL_TIMEOUT_MS, REGISTRY_CALL_TIMEOUT_MS) - SILENT_AFTER_MS
+    this.#reported = silent.filter(([, waitedMs]) => waitedMs >= this.#enoughMs)
+    this.targets = new Map(this.#reported)
+  }
+
+  heard(target: BreakerTarget): void {
+    const state = this.#state
+    state.suspects.delete(this.#keyOf(target.service))
+    for (const name of [target.service, nameOf(target)]) {
+      state.answers.set(name, ++state.sequence, Number.POSITIVE_INFINITY)
+      state.silent.delete(this.#keyOf(name))
     }
   }
+
+  async guard<T>(call: BreakerCall<T>): Promise<T> {
+    const { target, signal } = call
+    const { now, suspects } = this.#state
+    this.#assertNotCutOff(call)
+    const pinging = this.#pingIfSuspect(call)
+    if (pinging !== undefined) {
+      await pinging
+      this.#assertNotCutOff(call)
+    }
+    const [since, sequence] = [now(), this.#state.sequence]
+    try {
+      return await call.run()
+    } catch (thrown) {
+      const waitedMs = Math.floor(now() - since)
+      if (waitedMs < SILENT_AFTER_MS || signal?.reason === ANSWERED) throw thrown
+      if (!this.#isHeardSince(nameOf(target), sequence)) this.#cutOff(nameOf(target), waitedMs)
+      if (!this.#isHeardSince(target.service, sequence)) {
+        this.#remember(suspects, target.service, waitedMs)
+      }
+      throw thrown
+    }
+  }
+
+  #assertNotCutOff({ target, what }: BreakerCall<unknown>): void {
+    for (const name of [target.service, nameOf(target)]) {
+      const waitedMs = this.#recall(this.#state.silent, name)
+      if (waitedMs !== undefined) this.targets.set(name, waitedMs)
+      if (this.targets.has(name)) {
+        throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: no answer a moment ago`)
+      }
+    }
+  }
+
+  /** Pings at most once for each request and service, and cuts the service off if that fails. */
+  #pingIfSuspect({ target: { service }, ping, signal }: BreakerCall<unknown>) {
+    const { suspects, answers, sequence } = this.#state
+    const waitedMs =
+      this.#recall(suspects, service) ??
+      this.#reported.find(([name]) => name.startsWith(`${service} `))?.[1]
+    if (waitedMs === undefined) return undefined
+    const pinging =
+      this.#pings.get(service) ??
+      ping().then(
+        () => {
+          suspects.delete(this.#keyOf(service))
+          answers.set(service, ++this.#state.sequence, Number.POSITIVE_INFINITY)
+        },
+        () => {
+          if (!signal?.aborted && !this.#isHeardSince(service, sequence)) {
+            this.#cutOff(service, waitedMs)
+          }
+        },
+      )
+    this.#pings.set(service, pinging)
+    return pinging
+  }
+
+  #isHeardSince(name: string, sequence: number): boolean {
+    return (this.#state.answers.get(name, this.#state.now()) ?? 0) > sequence
+  }
+
+  #cutOff(name: string, waitedMs: number): void {
+    this.targets.set(name, this.#remember(this.#state.silent, name, waitedMs))
+  }
+
+  /** Keeps the longest wait: a review that first waited for another's call has waited less in its own. */
+  #remember(waits: Cache<number>, name: string, waitedMs: number): number {
+    const [key, now] = [this.#keyOf(name), this.#state.now()]
+    const longestMs = Math.max(waitedMs, waits.get(key, now) ?? 0)
+    waits.set(key, longestMs, now + SILENCE_MS)
+    return longestMs
+  }
+
+  #recall(waits: Cache<number>, name: string): number | undefined {
+    const waitedMs = waits.get(this.#keyOf(name), this.#state.now())
+    return waitedMs !== undefined && waitedMs >= this.#enoughMs ? waitedMs : undefined
+  }
+
+  #keyOf(name: string): string {
+    return `${this.#cluster} ${name}`
+  }
+}
+
+function nameOf({ service, repository }: BreakerTarget): string {
+  return `${service} ${repository}`
 }

@@ -1,18 +1,22 @@
 import { AdmissionError } from '../errors.ts'
 import {
   MAX_REGISTRY_TOKEN_TTL_MS,
+  MAX_SERVICE_NAME_CHARS,
   MAX_TOKEN_BYTES,
   REGISTRY_TOKEN_SLACK_MS,
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
 import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
+import type { BreakerTarget } from './silence.ts'
 
 /** A request to a token service. The scope is ours, never the challenge's. */
 export interface TokenRequest {
   realm: URL
   service: string | undefined
   scope: string
+  /** `host/repository` that the token is for. */
+  repository: string
   /** Authorization header for the GET form. */
   basic: string | undefined
   /** OAuth2 refresh token: the POST form. */
@@ -32,7 +36,7 @@ export async function fetchToken(
 ): Promise<{ token: string; expiresAt: number }> {
   const what = `token service ${request.realm.host}`
   const askedAt = now()
-  const response = await fetch(toHttp(request), context)
+  const response = await fetch({ ...toHttp(request), target: targetOf(request) }, context)
   const { status } = response
   if (status !== 200) {
     const said = `${status}${errorCodeOf(response)}`
@@ -44,6 +48,17 @@ export async function fetchToken(
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: answered without a token`)
   }
   return { token, expiresAt: askedAt + lifetimeOf(body) - REGISTRY_TOKEN_SLACK_MS }
+}
+
+/** The path is part of the name, because a token service often shares the host of its registry. */
+function targetOf({ realm, repository }: TokenRequest): BreakerTarget {
+  const pingUrl = new URL(realm)
+  pingUrl.search = ''
+  return {
+    service: `${realm.host}${realm.pathname}`.slice(0, MAX_SERVICE_NAME_CHARS),
+    repository,
+    pingUrl,
+  }
 }
 
 function toHttp(request: TokenRequest): GuardedRequest {

@@ -97,7 +97,7 @@ export interface RegistrySession {
   readonly calls: number
 }
 
-/** One per isolate. Caches tokens across requests and, briefly, descriptors and unresponsive hosts. */
+/** One per isolate. Caches tokens across requests and, briefly, descriptors and what did not answer. */
 export interface RegistryClient {
   session(signal: AbortSignal, requester?: Requester): RegistrySession
 }

@@ -4,7 +4,7 @@ import { parseReference } from '../../image/reference.ts'
 import type { JsonValue } from '../../json.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { SilentHost } from '../../registry/silence.ts'
+import type { SilentTarget } from '../../registry/silence.ts'
 import type { RegistrySession, ResolvedImage } from '../../registry/types.ts'
 import type {
   Attestation,
@@ -26,8 +26,8 @@ import type { InquiryOptions, Live, Question } from './types.ts'
  */
 export class Answers {
   readonly #options: InquiryOptions
-  /** Unresponsive hosts named by the seal. A function, because the seal is opened later. */
-  readonly #silent: () => readonly SilentHost[]
+  /** What the seal names as unresponsive. A function, because the seal is opened later. */
+  readonly #silent: () => readonly SilentTarget[]
   #session: RegistrySession | undefined
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
@@ -37,14 +37,14 @@ export class Answers {
   #isInDoubt = false
   #context: ContextSession | undefined
 
-  constructor(options: InquiryOptions, silent: () => readonly SilentHost[]) {
+  constructor(options: InquiryOptions, silent: () => readonly SilentTarget[]) {
     this.#options = options
     this.#silent = silent
   }
 
-  /** Hosts of registries that did not answer this request. */
-  get silent(): readonly SilentHost[] {
-    return [...(this.#session?.context.silence?.hosts ?? this.#silent())]
+  /** Repositories and registries that did not answer this request. */
+  get silent(): readonly SilentTarget[] {
+    return [...(this.#session?.context.silence?.targets ?? this.#silent())]
   }
 
   /** Outside calls made so far, for the log line. */

@@ -2,7 +2,7 @@ import { lazy } from '../../lazy.ts'
 import { SILENCE_MS } from '../../limits/registry.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { SilentHost } from '../../registry/silence.ts'
+import type { SilentTarget } from '../../registry/silence.ts'
 import type { ResolvedImage } from '../../registry/types.ts'
 import type { Answers } from './answers.ts'
 import type { CallLedger } from './ledger.ts'
@@ -17,7 +17,7 @@ const loadAnswers = lazy(() => import('./answers.ts'))
 export class Inquiry {
   readonly #options: InquiryOptions
   #answers: Answers | undefined
-  #silent: readonly SilentHost[] = []
+  #silent: readonly SilentTarget[] = []
 
   constructor(options: InquiryOptions) {
     this.#options = options
@@ -28,16 +28,16 @@ export class Inquiry {
     return this.#answers?.calls ?? { registry: 0, kms: 0, cacheHits: 0 }
   }
 
-  /** Hosts of registries that did not answer this request. */
-  get silent(): readonly SilentHost[] {
+  /** Repositories and registries that did not answer this request. */
+  get silent(): readonly SilentTarget[] {
     return this.#answers?.silent ?? this.#silent
   }
 
   /**
-   * Takes over the unresponsive hosts from a fresh seal, so that this phase does not wait for them
+   * Takes over what a fresh seal names as unresponsive, so that this phase does not wait for it
    * again.
    */
-  noteSilence(seal: { silent?: readonly SilentHost[]; issuedAt: number } | undefined): void {
+  noteSilence(seal: { silent?: readonly SilentTarget[]; issuedAt: number } | undefined): void {
     if (seal?.silent && this.#options.now() < seal.issuedAt + SILENCE_MS) this.#silent = seal.silent
   }
 

@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
-import { MAX_SILENT_HOSTS } from '../../limits/registry.ts'
+import { MAX_SILENT_TARGETS } from '../../limits/registry.ts'
 import type { OutcomeAnnotations } from '../../outcome/annotation.ts'
 import { sealContext } from '../../outcome/context.ts'
 import { FactSet } from '../../outcome/facts.ts'
@@ -10,7 +10,7 @@ import { sealOutcomes } from '../../outcome/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../../outcome/types.ts'
 import { TAG_CALL } from '../../policy/image-library.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
-import type { SilentHost } from '../../registry/silence.ts'
+import type { SilentTarget } from '../../registry/silence.ts'
 import type { Finding } from '../evaluation.ts'
 import type { CallLedger } from '../facts/ledger.ts'
 import type { Asked, Settled } from '../facts/settled.ts'
@@ -23,8 +23,8 @@ import { recordKey } from './record-key.ts'
 
 export interface SealingOptions {
   ledger: CallLedger
-  /** Hosts of registries that did not answer this request. */
-  silent: readonly SilentHost[]
+  /** Repositories and registries that did not answer this request. */
+  silent: readonly SilentTarget[]
   /** The incoming seal, which is reused if it proves the same. */
   handOver: HandOver
   policies: readonly CompiledPolicy[]
@@ -75,7 +75,7 @@ export async function sealFindings(
   try {
     const beside = {
       ...(outcomes !== undefined && { record: await recordHash(outcomes) }),
-      silent: options.silent.slice(0, MAX_SILENT_HOSTS),
+      silent: options.silent.slice(0, MAX_SILENT_TARGETS),
     }
     const proven = provenBy(evaluated, ledger, others)
     const key = () => keyRing.current(options.now(), call.signal)

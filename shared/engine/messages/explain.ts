@@ -36,9 +36,10 @@ export function withFirstOutageMessage(
   return findings.map((finding) => {
     const record = records.get(recordKey(finding.prepared.policy, options.policies))
     if (finding.status !== 'error' || record?.status !== 'error') return finding
-    const isSame = seal?.silent?.some(
-      ([host]) => finding.message.includes(host) && record.message.includes(host),
-    )
+    const isSame = seal?.silent?.some(([name]) => {
+      const [service = name] = name.split(' ')
+      return finding.message.includes(service) && record.message.includes(service)
+    })
     return isSame ? { ...finding, message: record.message, reasons: [] } : finding
   })
 }

@@ -19,6 +19,7 @@ import {
 
 let world: World
 let signed: PushedImage
+let slow: PushedImage
 /** Calls that were waited for in vain. */
 let waits: number
 /** While it is set, calls whose URL has this text take seconds of the world's clock, and fail. */
@@ -29,6 +30,7 @@ let meanwhile: (() => Promise<unknown>) | undefined
 beforeAll(async () => {
   world = await createWorld()
   signed = await world.push('shop/signed', ['release'])
+  slow = await world.push('cache/slow', ['release'])
 })
 afterAll(() => world.close())
 beforeEach(() => {
@@ -39,7 +41,7 @@ beforeEach(() => {
 })
 
 /** An instance of a function, with a memory of its own. */
-function instance(waitMs = 5000) {
+function instance(waitMs = 5000, sharesQuestions = false) {
   const now = () => world.clock.now
   const registry = createRegistryClient({
     fetch: async (url, init) => {
@@ -50,6 +52,7 @@ function instance(waitMs = 5000) {
       throw new TypeError('timed out')
     },
     now,
+    sharesQuestions,
     credentials: async () => undefined,
     plainHttpHosts: [world.registry.host],
   })
@@ -109,12 +112,62 @@ describe('a registry that lets a call wait and says nothing', () => {
     expect(said(await engine.validate(request, callFor({ cluster: 'test' })))).toBe('admitted')
   })
 
-  test('is not silent where it answered somebody else meanwhile', async () => {
+  test('is cut off as a whole once a ping gets no answer either', async () => {
+    const engine = await instance()
+    await admit(engine, podWith([slow.pinned]))
+    const second = await admit(engine, podWith([signed.pinned]))
+    const third = await admit(engine, podWith([`${world.registry.host}/third/app:1`]))
+    expect(said(second.validated)).toContain('no answer a moment ago')
+    expect(said(third.validated)).toContain('no answer a moment ago')
+    expect(waits).toBe(2)
+  })
+
+  test('is not pinged where it answered somebody else meanwhile', async () => {
     const engine = await instance()
     stalls = '/slow/'
     meanwhile = () => admit(engine, podWith([signed.tagged]))
-    const slow = await admit(engine, podWith([`${world.registry.host}/slow/app:1`]))
+    const first = await admit(engine, podWith([slow.tagged]))
     const next = await admit(engine, podWith([signed.tagged]))
-    expect([slow.validated.allowed, said(next.validated)]).toEqual([false, 'admitted'])
+    expect([first.validated.allowed, said(next.validated)]).toEqual([false, 'admitted'])
+    expect(world.registry.requests.map(({ url }) => url)).not.toContain('/v2/')
+  })
+})
+
+describe('a repository that hangs', () => {
+  beforeEach(() => {
+    stalls = '/cache/'
+  })
+
+  test.each([
+    { form: 'tagged', shares: false },
+    { form: 'pinned', shares: false },
+    { form: 'tagged', shares: true },
+    { form: 'pinned', shares: true },
+  ] as const)('costs its own images alone ($form, shared calls: $shares)', async (row) => {
+    const engine = await instance(5000, row.shares)
+    await admit(engine, podWith([slow[row.form]]))
+    const [retried, other] = await Promise.all([
+      admit(engine, podWith([slow[row.form]])),
+      admit(engine, podWith([signed[row.form]])),
+    ])
+    expect(said(retried.validated)).toContain('no answer a moment ago')
+    expect([said(other.validated), waits]).toEqual(['admitted', 1])
+  })
+
+  test('does not take its registry down together with a second one', async () => {
+    const engine = await instance()
+    await admit(engine, podWith([slow.tagged, `${world.registry.host}/cache/other:1`]))
+    expect(said((await admit(engine, podWith([signed.tagged]))).validated)).toBe('admitted')
+  })
+
+  test('is all that the seal cuts off for the next webhook', async () => {
+    const object = podWith([slow.pinned])
+    const sealed = patched(object, await (await instance()).mutate(requestFor(object), callFor()))
+    const validate = async (image: string) => {
+      const { spec = null } = podWith([image])
+      return said(await (await instance()).validate(requestFor({ ...sealed, spec }), callFor()))
+    }
+    expect(await validate(slow.pinned)).toContain('is unavailable')
+    expect([await validate(signed.pinned), waits]).toEqual(['admitted', 1])
   })
 })

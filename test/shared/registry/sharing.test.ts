@@ -113,7 +113,7 @@ test.each([
   expect(await Promise.all([verify('first'), verify('own')])).toEqual(['first', expected])
 })
 
-test('a silent host is remembered by the longest wait, not by the last', async () => {
+test('a silent repository is remembered by the longest wait, not by the last', async () => {
   let now = 0
   const silenceFor = rememberSilence(() => now)
   const open = () => silenceFor({ cluster: 'prod', silent: [], timeMs: 5000 })
@@ -121,10 +121,12 @@ test('a silent host is remembered by the longest wait, not by the last', async (
     await null
     throw new Error('no answer')
   }
-  const first = open().guard('host', 'GET', fail)
+  const target = { service: 'host', repository: 'app', pingUrl: new URL('https://host/v2/') }
+  const call = { target, what: 'GET', run: fail, ping: fail }
+  const first = open().guard(call)
   now = 2500
-  const next = open().guard('host', 'GET', fail)
+  const next = open().guard(call)
   now = 5000
   await Promise.allSettled([first, next])
-  await expect(open().guard('host', 'GET', fail)).rejects.toThrow('no answer a moment ago')
+  await expect(open().guard(call)).rejects.toThrow('no answer a moment ago')
 })
