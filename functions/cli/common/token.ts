@@ -1,19 +1,21 @@
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
 
 const TOKEN_BYTES = 20
-const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
 
-/** 160 random bits in lower-case base32, which a URL path, a host name and a Service path all take as it is. */
+/** What `newToken` makes, or the base32 that earlier releases made. */
+const GENERATED_TOKEN = /^(?:[0-9a-f]{40}|[a-z2-7]{32})$/
+
+/**
+ * Makes a token of 160 random bits. It is hexadecimal because Cloudflare redacts such ids in the
+ * URLs that it traces, and because a URL path and a Service path both take it as it is.
+ */
 export function newToken(): string {
-  let bits = 0n
-  for (const byte of crypto.getRandomValues(new Uint8Array(TOKEN_BYTES)))
-    bits = (bits << 8n) | BigInt(byte)
-  let token = ''
-  for (let digit = 0; digit < (TOKEN_BYTES * 8) / 5; digit++) {
-    token = BASE32.charAt(Number(bits & 31n)) + token
-    bits >>= 5n
-  }
-  return token
+  return toHex(crypto.getRandomValues(new Uint8Array(TOKEN_BYTES)))
+}
+
+/** Tells a generated token from a placeholder such as `TOKEN`. */
+export function isGeneratedToken(text: string): boolean {
+  return GENERATED_TOKEN.test(text)
 }
 
 /** What the config holds in place of a token: its SHA-256, hexadecimal. */

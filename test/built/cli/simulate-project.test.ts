@@ -66,6 +66,13 @@ describe("a project's functions", () => {
     [
       'have their token checked',
       TOKEN,
+      'f'.repeat(40),
+      1,
+      /could not find the requested resource.*functions answer 404/,
+    ],
+    [
+      'have a base32 token checked',
+      TOKEN,
       'z'.repeat(32),
       1,
       /could not find the requested resource.*functions answer 404/,

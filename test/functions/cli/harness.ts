@@ -57,4 +57,4 @@ export async function appOf(config: string, maxBodyBytes: number): Promise<App> 
 }
 
 /** The token that `init` has printed. */
-export const tokenIn = (out: string) => /^token of \S+ ([a-z2-7]{32}) /m.exec(out)?.[1] ?? ''
+export const tokenIn = (out: string) => /^token of \S+ ([0-9a-f]{40}) /m.exec(out)?.[1] ?? ''

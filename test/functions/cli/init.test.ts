@@ -80,7 +80,7 @@ describe('init', () => {
     const ended = run(['dev', '--config', config, '--port', '0', '--state', state], io)
     await isUp
     const [, endpoint = '', token = ''] =
-      /(https:\/\/localhost:\d+)\/v1\/my-cluster\/([a-z2-7]{32})\//.exec(output) ?? []
+      /(https:\/\/localhost:\d+)\/v1\/my-cluster\/([0-9a-f]{40})\//.exec(output) ?? []
     const ca = path.join(state, 'ca.pem')
     const ran = await countersign(
       ['doctor', '--config', config, '--cluster', 'my-cluster', '--endpoint', endpoint].concat([

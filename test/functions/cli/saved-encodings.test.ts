@@ -42,7 +42,7 @@ describe.each<[string, (text: string) => Buffer]>([
   test('a config that gets another token is saved as it was', async () => {
     const { run, at } = await saved({ ...PROJECT, 'countersign.yaml': save(CONFIG) })
     const { out } = await run('tokens rotate --config @/countersign.yaml --cluster prod')
-    const hash = await hashOf(/\b[a-z2-7]{32}\b/.exec(out)?.[0] ?? '')
+    const hash = await hashOf(/\b[0-9a-f]{40}\b/.exec(out)?.[0] ?? '')
     expect(await readFile(at('countersign.yaml'))).toEqual(save(`${CONFIG}      - "${hash}"\n`))
   })
 })

@@ -60,14 +60,14 @@ const text = () => readFile(file, 'utf8')
 const hashesOf = async (cluster: string): Promise<string[]> =>
   parse(await text()).clusters.find((entry: { name: string }) => entry.name === cluster)?.tokens
 const hashOf = (token: string) => createHash('sha256').update(token).digest('hex')
-const tokenIn = (out: string) => /^token +([a-z2-7]{32}) /m.exec(out)?.[1] ?? ''
+const tokenIn = (out: string) => /^token +([0-9a-f]{40}) /m.exec(out)?.[1] ?? ''
 
 describe('tokens', () => {
-  test('a token has 160 bits in lower-case base32 and never comes twice', () => {
+  test('a token has 160 bits in hexadecimal and never comes twice', () => {
     const made = Array.from({ length: 200 }, newToken)
     expect(new Set(made).size).toBe(200)
-    for (const token of made) expect(token).toMatch(/^[a-z2-7]{32}$/)
-    expect(new Set(made.join('')).size).toBe(32)
+    for (const token of made) expect(token).toMatch(/^[0-9a-f]{40}$/)
+    expect(new Set(made.join('')).size).toBe(16)
   })
 
   test('new adds a cluster with the hash of the token it prints, and the URLs to register', async () => {
@@ -119,7 +119,7 @@ describe('tokens', () => {
     await writeFile(file, text)
     const said = await tokens('rotate', '--cluster', 'prod-eu')
     expect(said.out).toMatch(
-      /^images {4}https:\/\/i\.example\/v1\/prod-eu\/[a-z2-7]{32}\/image-review$/m,
+      /^images {4}https:\/\/i\.example\/v1\/prod-eu\/[0-9a-f]{40}\/image-review$/m,
     )
     expect(said.out).toContain('--token-file - --image-policy`')
     await tokens('revoke', '--cluster', 'busy')
@@ -255,7 +255,7 @@ describe('tokens', () => {
     )
     expect(json).toEqual({
       cluster: 'prod-eu',
-      token: expect.stringMatching(/^[a-z2-7]{32}$/),
+      token: expect.stringMatching(/^[0-9a-f]{40}$/),
       mutate: `https://admission.example.com/base/v1/prod-eu/${json.token}/ivpol/mutate`,
       validate: `https://admission.example.com/base/v1/prod-eu/${json.token}/ivpol/validate`,
       config: file,

@@ -11,7 +11,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
 import { clusterNamed, loadDeployment } from '../../common/deployment.ts'
 import { badInput } from '../../common/faults.ts'
-import { hashOf } from '../../common/token.ts'
+import { hashOf, isGeneratedToken } from '../../common/token.ts'
 import { defaultWebhooks } from '../../webhooks/setup.ts'
 import { targetOf } from '../../webhooks/target.ts'
 import { minorOf } from '../../webhooks/version.ts'
@@ -117,7 +117,7 @@ async function bareDeployment(
 
 /** False for a placeholder. */
 async function isForeignToken(token: string, { tokens }: ClusterConfig): Promise<boolean> {
-  return /^[a-z2-7]{32}$/.test(token) && !tokens.includes(await hashOf(token))
+  return isGeneratedToken(token) && !tokens.includes(await hashOf(token))
 }
 
 async function generated(
