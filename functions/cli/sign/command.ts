@@ -26,7 +26,9 @@ export function signCommand(cli: Cli): Command {
     .action(
       cli.action('sign', async (images: string[], options: SignOptions) => {
         const { signImages, signatureClaim } = await import('./run.ts')
-        return signImages(cli.io, images, options, async () => signatureClaim(options))
+        return signImages(cli.io, images, withConfigSource(options, command), async () =>
+          signatureClaim(options),
+        )
       }),
     )
 }
@@ -46,9 +48,15 @@ export function attestCommand(cli: Cli): Command {
     .action(
       cli.action('attest', async (images: string[], options: AttestOptions) => {
         const { signImages, attestationClaim } = await import('./run.ts')
-        return signImages(cli.io, images, options, () => attestationClaim(cli.io, options))
+        return signImages(cli.io, images, withConfigSource(options, command), () =>
+          attestationClaim(cli.io, options),
+        )
       }),
     )
+}
+
+function withConfigSource<T extends SigningOptions>(options: T, command: Command): T {
+  return { ...options, isNearestConfig: command.getOptionValueSource('config') === 'default' }
 }
 
 const HELP = `

@@ -4,6 +4,7 @@ import { parseReference } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { MAX_RECURSIVE_MANIFESTS, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
+import { type AddressPolicy, createAddressPolicy } from '#shared/registry/address.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { descriptorsOf } from '#shared/registry/manifest.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
@@ -36,7 +37,7 @@ export class Images {
   readonly #references: readonly ImageReference[]
   readonly #store: Repository | undefined
   readonly #options: SigningOptions
-  readonly #plain: readonly string[]
+  readonly #addresses: AddressPolicy
   readonly #io: Io
   readonly #logins: CredentialsPort
   readonly #targets = new Map<string, PushTarget>()
@@ -54,13 +55,13 @@ export class Images {
     // The user named these hosts, so they are allowed even if private.
     const { tokenHost = [] } = options
     const hosts = [...repositories.map(({ host }) => host), ...tokenHost]
-    this.#plain = plainHosts(options.plainHttp, hosts)
+    const reach = { allowedHosts: hosts, plainHttpHosts: plainHosts(options.plainHttp, hosts) }
+    this.#addresses = createAddressPolicy(reach)
     const client = createRegistryClient({
       fetch,
       now: Date.now,
       credentials: logins,
-      allowedHosts: hosts,
-      plainHttpHosts: this.#plain,
+      ...reach,
       tokenHosts: Object.fromEntries(repositories.map(({ host }) => [host, tokenHost])),
       callTimeoutMs: SIGNING_CALL_MS,
     })
@@ -102,7 +103,7 @@ export class Images {
 
   #subjectOf(reference: ImageReference, descriptor: Descriptor): SigningSubject {
     const store = this.#store ?? repositoryOf(reference)
-    const url = `${this.#plain.includes(store.host) ? 'http' : 'https'}://${store.host}`
+    const url = `${this.#addresses.baseUrl(store.host).protocol}//${store.host}`
     const { repository } = store
     const key = `${url}/${repository}`
     const target = this.#targets.get(key) ?? {

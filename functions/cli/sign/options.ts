@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { configOption } from '../common/config-option.ts'
 import { repeatable } from '../common/flags.ts'
 import type { Format } from '../common/io.ts'
 import { formatOption } from '../common/output.ts'
@@ -41,6 +42,9 @@ export interface SigningOptions extends ServiceOptions, IdentityOptions, KeyOpti
   layout: 'bundle' | 'tag'
   recursive?: true
   signatureRepository?: string
+  config?: string
+  /** The config was found by searching, and not named by the user. */
+  isNearestConfig?: boolean
   plainHttp?: string[]
   tokenHost?: string[]
   /** Known only to be refused. */
@@ -65,6 +69,7 @@ export function withSigningOptions(command: Command): Command {
       "write there, not to the image's repository (default: $COSIGN_REPOSITORY)",
     ),
     plainHttpOption(),
+    configOption('optional', 'the config whose registries.plainHttp also counts'),
     repeatable('--token-host <host>', "another host that may get the registry's login"),
     formatOption(),
     // Refused with what to use instead.

@@ -9,6 +9,7 @@ import { Images, pinnedOf, type SigningSubject } from './images.ts'
 import { openKey } from './key.ts'
 import { signerLogins } from './logins.ts'
 import type { SigningOptions } from './options.ts'
+import { readPlainHttpHosts } from './plain-http.ts'
 import { isSignedAlready } from './repeated.ts'
 import { hintOf, SigningReport } from './report.ts'
 import { refuseSecretArguments } from './secrets.ts'
@@ -50,8 +51,9 @@ async function signAll(
   claim: Claim,
 ): Promise<ExitCode> {
   const report = new SigningReport(io, claim)
-  const logins = await signerLogins(io, (text) => report.note(text))
-  const images = new Images(io, named, options, logins)
+  const note = (text: string) => report.note(text)
+  const plainHttp = [...(options.plainHttp ?? []), ...(await readPlainHttpHosts(options, note))]
+  const images = new Images(io, named, { ...options, plainHttp }, await signerLogins(io, note))
   const plan = await planOf(io, claim, options)
   const sign = await createSigning(io, plan)
   const resolved = await images.resolve()
