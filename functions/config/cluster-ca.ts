@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
-import path from 'node:path'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 
@@ -24,7 +24,7 @@ export async function withAuthorities(
       continue
     }
     try {
-      const ca = certificatesIn(await read(path.join(folder, cluster.api.caFile)))
+      const ca = certificatesIn(await read(resolveFrom(folder, cluster.api.caFile)))
       clusters.push({ ...cluster, api: { ...cluster.api, ca } })
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'reading the certificates')

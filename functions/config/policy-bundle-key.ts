@@ -1,5 +1,5 @@
-import path from 'node:path'
 import type { Config } from '#functions/deployment/config.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
@@ -17,7 +17,7 @@ export async function withBundleKey(
   if (policyBundle === undefined || 'kms' in policyBundle.key) return config
   const { file } = policyBundle.key
   try {
-    const pem = await read(path.join(folder, file))
+    const pem = await read(resolveFrom(folder, file))
     await importVerifyingKey(publicKeyFromPem(pem))
     return { ...config, policyBundle: { ...policyBundle, key: { file, pem } } }
   } catch (thrown) {

@@ -1,5 +1,5 @@
-import path from 'node:path'
 import type { Config } from '#functions/deployment/config.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { parseConfig } from './parse.ts'
@@ -63,7 +63,7 @@ export async function settingsBesideFaults(
   try {
     const config = parseConfig({ ...STAND_IN, ...Object.fromEntries(own) })
     const trust = await loadTrust(config.trust ?? [], folder, now)
-    const policies = path.join(folder, config.policies)
+    const policies = resolveFrom(folder, config.policies)
     return { policies, options: policyOptionsOf(config, trust, now) }
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return undefined

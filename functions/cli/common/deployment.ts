@@ -6,6 +6,7 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { createDeployment, hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { countedFaults } from '#functions/disk/faults.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { located, readYaml } from '#functions/disk/yaml.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -67,7 +68,7 @@ export async function loadDeployment(configFile: string, tell: TellNote): Promis
   const { config, folder, trust, policyOptions } = await readConfig(configFile).catch(
     withFaultsOfPolicies(configFile, tell),
   )
-  const policies = path.join(folder, config.policies)
+  const policies = resolveFrom(folder, config.policies)
   const loaded = await loadPolicyFolder(policies, policyOptions, tell)
   if (loaded.policies.length === 0) {
     const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/changing-policies.md)`
@@ -75,7 +76,7 @@ export async function loadDeployment(configFile: string, tell: TellNote): Promis
   }
   const deployment = await deploymentOf(config, loaded.policies, configFile)
   const warnings = [...loaded.warnings.map(toFault), ...trust.notes()]
-  const trustedRoots = (config.trust ?? []).map((entry) => path.join(folder, entry.trustedRoot))
+  const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
   return { deployment, policies, trustedRoots, warnings }
 }
 

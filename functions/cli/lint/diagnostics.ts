@@ -1,10 +1,10 @@
-import path from 'node:path'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#functions/config/files.ts'
 import { readPolicyFolder } from '#functions/config/policy-files.ts'
 import type { PolicySettings } from '#functions/config/policy-settings.ts'
 import { loadTrust } from '#functions/config/trust/store.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { TextFile } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { readYaml } from '#functions/disk/yaml.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -98,7 +98,7 @@ async function filesOf(
 }
 
 function foldersOf(read: ConfigFiles | undefined, fallback: PolicySettings | undefined): string[] {
-  if (read !== undefined) return [path.join(read.folder, read.config.policies)]
+  if (read !== undefined) return [resolveFrom(read.folder, read.config.policies)]
   return fallback === undefined ? [] : [fallback.policies]
 }
 

@@ -3,6 +3,7 @@ import path from 'node:path'
 import { readPolicySettings } from '#functions/config/files.ts'
 import { POLICY_NAME } from '#functions/config/left-out.ts'
 import { readText } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { filesBelow } from '#functions/disk/walk.ts'
 import { isTypo } from '#shared/policy/document/kinds.ts'
 import { readDocuments } from '#shared/policy/document/read.ts'
@@ -123,7 +124,7 @@ async function namedBy(test: string): Promise<{ policies: string[]; all: string[
     names
       .flat()
       .filter((name) => typeof name === 'string')
-      .map((name) => path.join(path.dirname(test), name))
+      .map((name) => resolveFrom(path.dirname(test), name))
   return {
     policies: paths([own(fields, 'policies'), own(fields, 'exceptions')]),
     all: paths(['.', ...Object.values(fields)]),

@@ -4,6 +4,7 @@ import path from 'node:path'
 import { toFault } from '#functions/config/policy-files.ts'
 import { countedFaults } from '#functions/disk/faults.ts'
 import { readText } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { filesBelow } from '#functions/disk/walk.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import {
@@ -189,7 +190,7 @@ export async function readTest(file: string): Promise<TestDocument> {
     file,
     title: typeof named === 'string' ? named : (fields.name ?? path.basename(path.dirname(file))),
     ...(settings?.registry !== undefined && {
-      registry: path.join(path.dirname(file), settings.registry),
+      registry: resolveFrom(path.dirname(file), settings.registry),
     }),
     ...(at !== undefined && { at }),
   }

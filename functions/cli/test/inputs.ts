@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { readPolicyFiles } from '#functions/config/policy-files.ts'
 import { readText } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
@@ -68,7 +69,7 @@ function unsupported(message: string): Shape<never> {
 /** Reads all files that a test refers to. Errors carry the file and position. */
 export async function readInputs(test: TestDocument, warn: Warn): Promise<Inputs> {
   const folder = path.dirname(test.file)
-  const at = (name: string) => path.join(folder, name)
+  const at = (name: string) => resolveFrom(folder, name)
   const texts = await Promise.all(
     [...test.policies, ...(test.exceptions ?? [])].map((name) =>
       readPolicyFiles(at(name), ({ file, message }) => warn(`${file} ${message}`)),

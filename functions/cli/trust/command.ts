@@ -18,6 +18,7 @@ import { publicGoodSeed } from '#functions/config/trust/seed.ts'
 import { concerns } from '#functions/config/trust/store.ts'
 import type { TrustEntry } from '#functions/deployment/config.ts'
 import { readBytesIfThere } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { writeWhole } from '#functions/disk/write.ts'
 import { readYaml } from '#functions/disk/yaml.ts'
 import { equal } from '#shared/bytes.ts'
@@ -106,7 +107,7 @@ async function targetsOf(options: TrustOptions): Promise<Target[]> {
 async function configTargets(config: string | undefined): Promise<Target[]> {
   if (config === undefined) return []
   const { trust: entries = [] } = checkConfig(await readYaml(config))
-  const from = (name: string) => path.join(path.dirname(config), name)
+  const from = (name: string) => resolveFrom(path.dirname(config), name)
   return entries.map(({ mirror, trustedRoot, root }: TrustEntry) => ({
     mirror: mirrorOf(mirror),
     file: from(trustedRoot),

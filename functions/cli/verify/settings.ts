@@ -1,8 +1,8 @@
-import path from 'node:path'
 import { readConfig } from '#functions/config/files.ts'
 import { loadTrust, type TrustStore } from '#functions/config/trust/store.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { readText } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { KmsSettings } from '#shared/signature/keys/kms-reference.ts'
 import type { Io } from '../common/io.ts'
@@ -56,7 +56,7 @@ async function configured(options: SettingOptions, env: Io['env']): Promise<Sett
     policies: policyOptions,
     notes: trust.notes,
     config,
-    folder: path.join(folder, config.policies),
+    folder: resolveFrom(folder, config.policies),
   }
 }
 

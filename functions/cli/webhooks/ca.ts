@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import path from 'node:path'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { readText } from '#functions/disk/read.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 
@@ -21,7 +22,7 @@ export function caFileOf(
   { webhooks }: ClusterConfig,
 ): string | undefined {
   const caFile = webhooks?.caFile
-  return caBundle ?? (caFile && path.join(path.dirname(config), caFile))
+  return caBundle ?? (caFile && resolveFrom(path.dirname(config), caFile))
 }
 
 /**

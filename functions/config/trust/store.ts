@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
-import path from 'node:path'
 import type { TrustEntry } from '#functions/deployment/config.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { type Bytes, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
@@ -96,7 +96,7 @@ interface Loading {
 async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | undefined> {
   const { folder, index, now, faults } = loading
   const at = (member: string) => `trust[${index}].${member}`
-  const file = path.join(folder, entry.trustedRoot)
+  const file = resolveFrom(folder, entry.trustedRoot)
   const fix = `\`${commandFor(entry, folder)}\` writes it`
   const trustedRoot = await attempt(at('trustedRoot'), faults, async () => {
     const bytes = await readBounded(file, fix)
@@ -110,7 +110,7 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
     if (entry.root === undefined) return undefined
     return rootHashOf(
       await readBounded(
-        path.join(folder, entry.root),
+        resolveFrom(folder, entry.root),
         'it is 1.root.json or a later one of the mirror',
       ),
       entry.root,
@@ -141,9 +141,9 @@ export function concerns(trustedRoot: Uint8Array, state: RepositoryState, now: n
 function commandFor({ mirror, trustedRoot, root }: TrustEntry, folder: string): string {
   const options = [
     ...(mirrorOf(mirror) === PUBLIC_GOOD ? [] : ['--mirror', mirror]),
-    ...(root === undefined ? [] : ['--root', path.join(folder, root)]),
+    ...(root === undefined ? [] : ['--root', resolveFrom(folder, root)]),
     '--out',
-    path.join(folder, trustedRoot),
+    resolveFrom(folder, trustedRoot),
   ]
   return `countersign trust ${options.join(' ')}`
 }

@@ -2,6 +2,7 @@ import path from 'node:path'
 import { readConfig } from '#functions/config/files.ts'
 import { readPolicyFolder } from '#functions/config/policy-files.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { resolveFrom } from '#functions/disk/resolve.ts'
 import { imagePolicyKey, isException } from '#shared/chain/input/image-policies.ts'
 import type { InputFault, InputObject } from '#shared/chain/source.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
@@ -79,7 +80,7 @@ function absentPolicies(
 
 async function readOwnFiles(file: string) {
   const { config, folder, policyOptions } = await readConfig(file)
-  const { files: read, notes } = await readPolicyFolder(path.join(folder, config.policies))
+  const { files: read, notes } = await readPolicyFolder(resolveFrom(folder, config.policies))
   const files = read.map(({ file: name, text }) => ({ name, text }))
   const roots = (config.trust ?? []).map(({ trustedRoot }) => trustedRoot)
   return {
@@ -87,7 +88,7 @@ async function readOwnFiles(file: string) {
     policyOptions,
     files,
     notes: notes.map(({ file: name, message }) => `${name} ${message}`),
-    paths: [file, ...[config.policies, ...roots].map((each) => path.join(folder, each))].map(
+    paths: [file, ...[config.policies, ...roots].map((each) => resolveFrom(folder, each))].map(
       (each) => path.resolve(each),
     ),
   }
