@@ -6,6 +6,7 @@ import { fieldText } from '../names.ts'
 import type { ScanReport } from '../report.ts'
 import { pathKey } from './edit.ts'
 import { Repair } from './repair.ts'
+import { isSopsFile } from './text/sops.ts'
 import { isTemplateFile } from './text/templates.ts'
 import { Trials } from './trials.ts'
 import { wantedEdits } from './wanted.ts'
@@ -59,12 +60,11 @@ export async function fixFiles(
   return { changes, left: leftIn(after), leftBefore: leftIn(before), before, after }
 }
 
-function whyClosed(
-  { name, text }: ScanFile,
-  mayEdit: (name: string) => boolean,
-): string | undefined {
-  if (!mayEdit(name)) return 'it cannot be edited in place'
-  return isTemplateFile(text) ? 'it is a template' : undefined
+function whyClosed(file: ScanFile, mayEdit: (name: string) => boolean): string | undefined {
+  if (!mayEdit(file.name)) return 'it cannot be edited in place'
+  if (isSopsFile(file))
+    return 'SOPS has encrypted it, and an edit would break its MAC; use sops edit'
+  return isTemplateFile(file.text) ? 'it is a template' : undefined
 }
 
 /** A file can be both scanned and given as policies. */

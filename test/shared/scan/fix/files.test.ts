@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { fixFiles } from '#shared/scan/fix/files.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import { contextPolicy, podPolicy, podText } from '../pods.ts'
@@ -122,6 +123,26 @@ test.each([
     changes: [],
     left: why ? [expect.stringContaining(why)] : [],
   })
+})
+
+const SOPS = 'sops: {mac: "ENC[AES256_GCM,data:AA==,type:str]", version: 3.13.1}\n'
+const SOPS_LIST = { apiVersion: 'v1', kind: 'List', items: [parse(POD)], ...parse(SOPS) }
+
+test.each([
+  ['in another document', `${POD}---\napiVersion: v1\nkind: Secret\nmetadata: {name: a}\n${SOPS}`],
+  ['in a document that is no object', `password: x\n${SOPS}---\n${POD}`],
+  ['beside the items of a List', yamlOf(SOPS_LIST)],
+  ['in JSON', JSON.stringify(SOPS_LIST, null, '\t')],
+])('a file with the metadata of SOPS %s stays as it is', async (_, text) => {
+  expect(await fixed(text, [user])).toMatchObject({
+    changes: [],
+    left: [expect.stringContaining('the file is not fixed: SOPS has encrypted it')],
+  })
+})
+
+test('an encrypted file inside a ConfigMap does not hold up the fixes', async () => {
+  const map = `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  a: |\n    ${SOPS}`
+  expect((await fixed(`${map}---\n${POD}`, [user])).after.exitCode).toBe(0)
 })
 
 test('a file that may not be edited is told once', async () => {
