@@ -73,11 +73,38 @@ export async function everyCheck(
   if (start.value.status === 'error' || start.doubts.length > 0) return checkOf('images', start)
   const checks = start.value.isUnpinned ? unpinned(start.value, exam) : []
   const policy = { ...bare.policy, verifyDigest: false }
+  const reported = new Set(
+    checks.flatMap(({ images }) => images.filter((each) => exam.missing.has(each))),
+  )
   for (const [index, validation] of applied.prepared.validations.entries()) {
-    const prepared = { ...bare, policy, validations: [validation] }
-    checks.push(...(await validationChecks({ ...applied, prepared }, index, exam)))
+    const alone = { ...applied, prepared: { ...bare, policy, validations: [validation] } }
+    const result = await evaluated(alone, exam)
+    // An image that does not exist stops every validation that asks about it, and is one failure.
+    const missing = missingImagesOf(result, exam)
+    if (missing.length > 0 && missing.every((image) => reported.has(image))) continue
+    for (const image of missing) reported.add(image)
+    checks.push(...(await validationChecks(alone, result, index, exam)))
   }
   return checks
+}
+
+/** The images that ended an evaluation with an error, if their registries have none of them. */
+function missingImagesOf(result: Watched<Finding>, { missing, ledger }: Examination): string[] {
+  const { status, prepared } = result.value
+  if (status !== 'error' || result.doubts.length > 0) return []
+  const isMissing = (image: string) =>
+    missing.has(image) ||
+    ledger
+      .learned(prepared.policy, image)
+      .some(({ settled }) => 'error' in settled && settled.error.code === 'REGISTRY_NOT_FOUND')
+  const images = imagesWithErrors(result)
+  return images.every(isMissing) ? images : []
+}
+
+function imagesWithErrors({ calls }: Watched<Finding>): string[] {
+  return calls
+    .filter(({ call, answer }) => answer.kind === 'error' && isAboutImage(call))
+    .map(({ call }) => String(call.args[0]))
 }
 
 function unpinned({ prepared, images }: Finding, { view, missing }: Examination): ImageCheck[] {
@@ -93,11 +120,11 @@ function unpinned({ prepared, images }: Finding, { view, missing }: Examination)
 
 async function validationChecks(
   alone: AppliedImagePolicy,
+  result: Watched<Finding>,
   index: number,
   exam: Examination,
 ): Promise<ImageCheck[]> {
   const check = `validations[${index}]`
-  const result = await evaluated(alone, exam)
   const checks = checkOf(check, result)
   const [failed] = checks
   if (failed?.status !== 'failed') return checks
@@ -130,15 +157,11 @@ async function validationChecks(
 /** The images with which the validation also fails when the object has no other; else all. */
 async function imagesAtFault(
   alone: AppliedImagePolicy,
-  { value, calls }: Watched<Finding>,
+  result: Watched<Finding>,
   images: readonly string[],
   exam: Examination,
 ): Promise<readonly string[]> {
-  if (value.status === 'error') {
-    return calls
-      .filter(({ call, answer }) => answer.kind === 'error' && isAboutImage(call))
-      .map(({ call }) => String(call.args[0]))
-  }
+  if (result.value.status === 'error') return imagesWithErrors(result)
   const { request } = exam.view
   if (request.object === null || images.length < 2 || images.length > MAX_PROBED_IMAGES)
     return images

@@ -115,6 +115,23 @@ describe('registries', () => {
   })
 
   test.each([
+    ['a tag', 'absent', {}, 'validationConfigurations.verifyDigest'],
+    ['a tag that needs no digest', 'absent', { verifyDigest: false }, 'validations[0]'],
+    ['a digest', `absent@sha256:${'a'.repeat(64)}`, {}, 'validations[0]'],
+  ])('%s that does not exist is one failure', async (_, tag, validationConfigurations, check) => {
+    const { scan, change, read, write, pod } = await project()
+    const [signature] = parse(read(POLICY)).spec.validations
+    const other = { expression: 'has(object.metadata.labels)' }
+    change({ validationConfigurations, validations: [signature, signature, other] })
+    write('gone', [pod('gone', tag)])
+    const { objects } = await scan('@gone --images')
+    expect(objects[0]?.findings.map((each) => [each.verdict, each.check]).sort()).toEqual([
+      ['fail', check],
+      ['fail', 'validations[2]'],
+    ])
+  })
+
+  test.each([
     ['is down', { kind: 'down' }, /./],
     ['refuses', { kind: 'status', status: 403 }, /./],
     ['fails on signatures alone', { kind: 'status', status: 500 }, /\.sig$/],
