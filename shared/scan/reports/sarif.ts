@@ -3,7 +3,7 @@ import { MAX_RELATED_LOCATIONS } from '../../limits/scan-reports.ts'
 import { objectText } from '../names.ts'
 import type { FindingWaiver, ScanFinding, ScanPolicy, ScanReport } from '../report.ts'
 import { chunked, jsonItems } from './common/chunks.ts'
-import { jsonText, printable } from './common/escape.ts'
+import { jsonText, printable, sarifMessage } from './common/escape.ts'
 import { Fingerprints } from './common/fingerprints.ts'
 import { findingsOf } from './common/groups.ts'
 import { isBlocking, plainNotices, problemsOf } from './common/problems.ts'
@@ -22,6 +22,9 @@ const SECURITY_SEVERITIES = new Map([
   ['low', '2.0'],
 ])
 
+/** Ends the id of a policy's second rule. No policy has a colon in its name. */
+const NON_BLOCKING = ':non-blocking'
+
 /** SARIF 2.1.0: a rule for each policy, and a result for each finding. */
 export function sarifReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
   return chunked(linesOf(report, settings))
@@ -29,9 +32,10 @@ export function sarifReport(report: ScanReport, settings: ReportSettings): Itera
 
 function* linesOf(report: ScanReport, { version, now }: ReportSettings): Generator<string> {
   const problems = problemsOf(report)
+  const rules = rulesOf(report)
   yield `{"$schema":"${SCHEMA}","version":"2.1.0","runs":[{"columnKind":"utf16CodeUnits",`
   yield `"tool":{"driver":{"name":"countersign scan","version":${jsonText(version)},"rules":[`
-  yield* jsonItems(report.policies.map(ruleOf))
+  yield* jsonItems(rules)
   yield ']}},"invocations":[{'
   yield `"executionSuccessful":${report.exitCode !== 2 && problems.length === 0},`
   yield `"exitCode":${report.exitCode},"exitCodeDescription":${jsonText(summaryOf(report).sentence)},`
@@ -41,18 +45,38 @@ function* linesOf(report: ScanReport, { version, now }: ReportSettings): Generat
     ...plainNotices(report).map((notice) => notificationOf('note', notice)),
   ])
   yield ']}],"results":['
-  yield* jsonItems(resultsOf(report))
+  yield* jsonItems(resultsOf(report, rules))
   yield ']}]}'
 }
 
-function ruleOf(policy: ScanPolicy): object {
-  const { name, control, description, severity = '' } = policy
-  const score = SECURITY_SEVERITIES.get(severity.toLowerCase())
+/**
+ * GitHub reads no suppressions, and ranks a result by the score of its rule instead of its level.
+ * The findings of a policy with a score therefore get a rule without one if they do not block.
+ */
+function rulesOf(report: ScanReport): { id: string }[] {
+  const lenient = new Set<string>()
+  for (const { finding } of findingsOf(report, (each) => !isBlocking(each, report))) {
+    lenient.add(finding.policy)
+  }
+  return [
+    ...report.policies.map((policy) => ruleOf(policy, policy.name, scoreOf(policy))),
+    ...report.policies
+      .filter((policy) => lenient.has(policy.name) && scoreOf(policy) !== undefined)
+      .map((policy) => ruleOf(policy, policy.name + NON_BLOCKING, undefined)),
+  ]
+}
+
+function scoreOf({ severity = '' }: ScanPolicy): string | undefined {
+  return SECURITY_SEVERITIES.get(severity.toLowerCase())
+}
+
+function ruleOf(policy: ScanPolicy, id: string, score: string | undefined) {
+  const { name, control, description } = policy
   return {
-    id: name,
-    shortDescription: messageOf(control ? `${name} (${control})` : name),
-    fullDescription: messageOf(description || name),
-    help: messageOf(description || name),
+    id,
+    shortDescription: sarifMessage(control ? `${name} (${control})` : name),
+    fullDescription: sarifMessage(description || name),
+    help: sarifMessage(description || name),
     helpUri: webUrlOf(policy),
     properties: { controlId: control, 'security-severity': score, tags: score && ['security'] },
   }
@@ -61,23 +85,25 @@ function ruleOf(policy: ScanPolicy): object {
 function notificationOf(level: string, { message, place }: InputFault): object {
   return {
     level,
-    message: messageOf(message),
+    message: sarifMessage(message),
     locations: place && [{ physicalLocation: locationOf(place) }],
   }
 }
 
-function* resultsOf(report: ScanReport): Generator<object> {
-  const indices = new Map(report.policies.map(({ name }, index) => [name, index]))
+function* resultsOf(report: ScanReport, rules: readonly { id: string }[]): Generator<object> {
+  const indices = new Map(rules.map(({ id }, index) => [id, index]))
   const fingerprints = new Fingerprints()
   for (const { object, finding } of findingsOf(report, () => true)) {
     const { verdict, policy, check, binding, param, via, message, place, waiver } = finding
     const name = objectText(object)
     const lead = subjectText(object) + (verdict === 'unknown' ? ' is undecided' : '')
+    const isApart = !isBlocking(finding, report) && indices.has(policy + NON_BLOCKING)
+    const ruleId = isApart ? policy + NON_BLOCKING : policy
     yield {
-      ruleId: policy,
-      ruleIndex: indices.get(policy),
+      ruleId,
+      ruleIndex: indices.get(ruleId),
       level: levelOf(finding, report),
-      message: messageOf(`${lead}: ${message}`, ...detailsOf(finding)),
+      message: sarifMessage(`${lead}: ${message}`, ...detailsOf(finding)),
       locations: [
         {
           physicalLocation: locationOf(place),
@@ -106,7 +132,7 @@ function relatedLocations({ fields }: ScanFinding): object[] | undefined {
   return fields.slice(1, MAX_RELATED_LOCATIONS + 1).map((field, index) => ({
     id: index + 1,
     physicalLocation: locationOf(field.place),
-    message: messageOf(adviceText(field)),
+    message: sarifMessage(adviceText(field)),
   }))
 }
 
@@ -128,10 +154,4 @@ function locationOf({
     artifactLocation: { uri: fileUri(file) },
     region: { startLine: line, startColumn: column, endColumn },
   }
-}
-
-/** Even in plain text, SARIF reads `{0}` as a placeholder and `[text](target)` as a link. */
-function messageOf(...lines: string[]): { text: string } {
-  const text = lines.map((line) => printable(line)).join('\n')
-  return { text: text.replaceAll(/[{}]/g, '$&$&').replaceAll('](', '] (') }
 }

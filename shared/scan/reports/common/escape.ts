@@ -37,3 +37,9 @@ export function withoutCommands(lines: string): string {
   const text = lines.includes('::') ? lines.replaceAll(/^([^\S\n]*)::/gm, '$1\\u003a:') : lines
   return text.includes('##') ? text.replaceAll(/##(?=(vso)?\[)/gi, '#\\u0023') : text
 }
+
+/** Even in plain text, SARIF reads `{0}` as a placeholder and `[text](target)` as a link. */
+export function sarifMessage(...lines: string[]): { text: string } {
+  const text = lines.map((line) => printable(line)).join('\n')
+  return { text: text.replaceAll(/[{}]/g, '$&$&').replaceAll('](', '] (') }
+}

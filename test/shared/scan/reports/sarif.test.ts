@@ -1,5 +1,15 @@
 import { expect, test } from 'vitest'
-import { mixed, NO_PRIVILEGE, PRIVILEGED, pod, rendered, type Sample, sample } from './samples.ts'
+import { binding } from '../scanned.ts'
+import {
+  mixed,
+  NO_PRIVILEGE,
+  PRIVILEGED,
+  pod,
+  rendered,
+  type Sample,
+  sample,
+  WAIVER,
+} from './samples.ts'
 
 const WEB = pod('web', PRIVILEGED)
 const runOf = async (scan: Promise<Sample>) =>
@@ -21,6 +31,40 @@ test('findings are results, waivers suppressions, and faults notifications', asy
     locations: [{ physicalLocation: { artifactLocation: { uri: 'broken.yaml' } } }],
   })
 })
+
+const SEVERE = {
+  ...NO_PRIVILEGE,
+  metadata: { name: 'no-privilege', annotations: { 'policies.kyverno.io/severity': 'high' } },
+}
+const BLOCKING = ['no-privilege', 'error', '8.0']
+const lenient = (level: string) => ['no-privilege:non-blocking', level, undefined]
+
+test.each([
+  ['a failure', WEB, 'Deny', false, [BLOCKING]],
+  ['a waived one', WAIVER + WEB, 'Deny', false, [lenient('note')]],
+  [
+    'both',
+    `${WEB}---\n${WAIVER}${pod('gpu', PRIVILEGED)}`,
+    'Deny',
+    false,
+    [BLOCKING, lenient('note')],
+  ],
+  ['Warn', WEB, 'Warn', false, [lenient('warning')]],
+  ['Audit', WEB, 'Audit', false, [lenient('warning')]],
+  ['a warning that fails the scan', WEB, 'Warn', true, [BLOCKING]],
+])(
+  'only what blocks has a security severity: %s',
+  async (_, text, action, failsOnWarnings, expected) => {
+    const policies = [SEVERE, binding('no-privilege', { validationActions: [action] })]
+    const { results, tool } = await runOf(sample(text, policies, { failsOnWarnings }))
+    const ranked = results.map(({ ruleId, ruleIndex, level }: Record<string, string>) => {
+      const { id, properties } = tool.driver.rules[Number(ruleIndex)]
+      expect(id).toBe(ruleId)
+      return [id, level, properties['security-severity']]
+    })
+    expect(ranked).toEqual(expected)
+  },
+)
 
 test.each([
   ['./my apps/é#1?.yaml', 'my%20apps/%C3%A9%231%3F.yaml'],
