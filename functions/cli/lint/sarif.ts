@@ -1,3 +1,5 @@
+import { sarifMessage } from '#shared/scan/reports/common/escape.ts'
+import { fileUri } from '#shared/scan/reports/common/urls.ts'
 import { packageVersion } from '../common/package.ts'
 import type { Diagnostic } from './diagnostics.ts'
 
@@ -19,11 +21,11 @@ export function toSarif(diagnostics: readonly Diagnostic[]): object {
         results: diagnostics.map(({ code, severity, file, line, column, path, message }) => ({
           ruleId: code,
           level: severity,
-          message: { text: path === '' ? message : `${path}: ${message}` },
+          message: sarifMessage(path === '' ? message : `${path}: ${message}`),
           locations: [
             {
               physicalLocation: {
-                artifactLocation: { uri: file.replaceAll('\\', '/') },
+                artifactLocation: { uri: fileUri(file) },
                 ...(line > 0 && { region: { startLine: line, startColumn: column } }),
               },
             },

@@ -228,7 +228,7 @@ ${clusters}
   })
 
   test('SARIF has a rule and a place for each finding', async () => {
-    const { out } = await lint({ 'a.yaml': policy({ spec: '  validations: 1' }) }, '-o', 'sarif')
+    const { out } = await lint({ 'a #1.yaml': policy({ spec: '  validations: 1' }) }, '-o', 'sarif')
     const { version, runs } = JSON.parse(out)
     expect(version).toBe('2.1.0')
     expect(runs[0].tool.driver.rules).toEqual([{ id: 'POLICY_INVALID' }])
@@ -240,7 +240,7 @@ ${clusters}
         locations: [
           {
             physicalLocation: {
-              artifactLocation: { uri: '@/a.yaml' },
+              artifactLocation: { uri: 'file://@/a%20%231.yaml' },
               region: { startLine: 11, startColumn: 16 },
             },
           },
