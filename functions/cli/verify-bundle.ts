@@ -15,6 +15,7 @@ import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
 import type { Artifact, SigstoreSigner } from '#shared/signature/sigstore/types.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
+import { escapeOutput } from './common/terminal.ts'
 
 interface VerifyBundleOptions {
   bundle: string
@@ -63,13 +64,18 @@ async function verify(io: Io, named: string, options: VerifyBundleOptions): Prom
   const verdict = await verifyBundle(bundle, { artifact, trust, signer, now: Date.now() })
   switch (verdict.status) {
     case 'verified':
-      io.out(`verified: ${verdict.signer}\n`)
+      io.out(escapeOutput(io, `verified: ${verdict.signer}\n`))
       return 0
     case 'rejected':
-      io.err(`countersign verify-bundle: rejected: ${verdict.reason}\n`)
+      io.err(escapeOutput(io, `countersign verify-bundle: rejected: ${verdict.reason}\n`))
       return 1
     case 'inconclusive':
-      io.err(`countersign verify-bundle: could not be told: ${verdict.error.message}\n`)
+      io.err(
+        escapeOutput(
+          io,
+          `countersign verify-bundle: could not be told: ${verdict.error.message}\n`,
+        ),
+      )
       return 1
   }
 }

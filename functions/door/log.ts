@@ -1,4 +1,5 @@
 import { toHex, utf8 } from '#shared/bytes.ts'
+import { withoutCommands } from '#shared/ci-commands.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
 import type { Call, ReviewAnswer, ReviewCall } from './review.ts'
@@ -72,10 +73,13 @@ function userHash(
   return toHex(hash.sha256(utf8(`${cluster}\n${username}`))).slice(0, 16)
 }
 
-/** A LogPort that writes one JSON line per record. Bigints are written as strings. */
+/**
+ * A LogPort that writes one JSON line per record. Bigints are written as strings. Logs quote Pods
+ * and get printed in CI jobs, so what a runner would obey is escaped.
+ */
 export function jsonLog(write: (line: string) => void): LogPort {
   return (record) => {
-    write(lineOf(record))
+    write(withoutCommands(lineOf(record)))
   }
 }
 

@@ -1,4 +1,5 @@
 import { Document, visit } from 'yaml'
+import { withoutCommands } from '#shared/ci-commands.ts'
 
 /**
  * Characters that Kubernetes' YAML parser rejects or reads as line breaks, even inside quotes, and
@@ -18,7 +19,7 @@ export function kubernetesYaml(value: unknown): string {
       if (typeof node.value === 'string' && isMisread(node.value)) node.type = 'QUOTE_DOUBLE'
     },
   })
-  return escapeUnprintable(document.toString({ lineWidth: 0 }))
+  return withoutCommands(escapeUnprintable(document.toString({ lineWidth: 0 })))
 }
 
 /** Escapes what Kubernetes' parser does not take, in YAML that has it in double quotes only. */
@@ -31,6 +32,8 @@ function isMisread(text: string): boolean {
   const plain = text.replaceAll('_', '')
   return (
     text.search(UNPRINTABLE) >= 0 ||
+    // Only double quotes can hold the escapes that keep a CI runner from obeying the text.
+    withoutCommands(text) !== text ||
     // A block scalar takes its indentation from its first line, which therefore must not be blank
     // or start with a tab.
     (/^\s/.test(text) && text.includes('\n')) ||

@@ -5,6 +5,7 @@ import { fileReason } from '#functions/disk/file-reason.ts'
 import { KIB } from '#shared/limits/units.ts'
 import { badInput } from './faults.ts'
 import type { Io } from './io.ts'
+import { escapeOutput } from './terminal.ts'
 
 /** Each write is a system call, so small parts are joined up to what a pipe holds. */
 const BATCH_CHARS = 64 * KIB
@@ -16,7 +17,7 @@ export function outputFileOption(): Option {
 
 /**
  * Writes what `render` gives to a file, without colours, or else to standard output, which `-` also
- * names. Throws `CONFIG_INVALID`.
+ * names. Text from outside stays text: see `escapeOutput`. Throws `CONFIG_INVALID`.
  */
 export async function writeOutput(
   io: Io,
@@ -24,27 +25,28 @@ export async function writeOutput(
   render: (io: Io) => Iterable<string>,
 ): Promise<void> {
   if (file === undefined || file === '-') {
-    for (const batch of batchesOf(render(io))) {
+    for (const batch of batchesOf(io, render(io))) {
       io.out(batch)
       await io.drained()
     }
     return
   }
   try {
-    await writeFile(file, batchesOf(render({ ...io, colors: picocolors.createColors(false) })))
+    const plain = { ...io, colors: picocolors.createColors(false) }
+    await writeFile(file, batchesOf(plain, render(plain)))
   } catch (thrown) {
     if (!(thrown instanceof Error && 'syscall' in thrown)) throw thrown
     throw badInput(`cannot write ${file}: ${fileReason(thrown)}`)
   }
 }
 
-function* batchesOf(parts: Iterable<string>): Generator<string> {
+function* batchesOf(io: Io, parts: Iterable<string>): Generator<string> {
   let batch = ''
   for (const part of parts) {
     batch += part
     if (batch.length < BATCH_CHARS) continue
-    yield batch
+    yield escapeOutput(io, batch)
     batch = ''
   }
-  if (batch !== '') yield batch
+  if (batch !== '') yield escapeOutput(io, batch)
 }

@@ -1,11 +1,12 @@
 import { Option } from 'commander'
-import { stringify } from 'yaml'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import { type ExitCode, FORMATS, type Format, type Io } from './io.ts'
+import { kubernetesYaml } from './kubernetes-yaml.ts'
+import { escapeOutput } from './terminal.ts'
 
 /** Prints data as JSON or YAML, or what `text` gives. JSON and YAML hold the same members, in the same order. */
 export function print(io: Io, format: Format, data: unknown, text: () => string): void {
-  io.out(rendered(format, data, text))
+  io.out(escapeOutput(io, rendered(format, data, text)))
 }
 
 function rendered(format: Format, data: unknown, text: () => string): string {
@@ -13,7 +14,7 @@ function rendered(format: Format, data: unknown, text: () => string): string {
     case 'json':
       return `${JSON.stringify(data, null, 2)}\n`
     case 'yaml':
-      return stringify(data)
+      return kubernetesYaml(data)
     case 'text':
       return text()
   }
@@ -21,8 +22,8 @@ function rendered(format: Format, data: unknown, text: () => string): string {
 
 /** Prints an error on one line, then its faults with their locations. Returns exit code 2. */
 export function printError(io: Io, command: string, thrown: unknown): ExitCode {
-  io.err(`${command}: ${errorText(thrown)}\n`)
-  if (thrown instanceof AdmissionError) io.err(faultList(thrown.faults))
+  const faults = thrown instanceof AdmissionError ? faultList(thrown.faults) : ''
+  io.err(escapeOutput(io, `${command}: ${errorText(thrown)}\n${faults}`))
   return 2
 }
 

@@ -1,3 +1,6 @@
+import { withoutCommands } from '#shared/ci-commands.ts'
+import type { Io } from './io.ts'
+
 /** The SGR colour and weight sequences that picocolors emits; "conceal" is not among them. */
 const COLOR_SEQUENCE = '\u001b\\[(?:0|1|2|22|39|49|3[0-7]|9[0-7])m'
 /** Characters that terminals interpret: control characters and bidirectional overrides. */
@@ -9,8 +12,18 @@ const EITHER = new RegExp(`(${COLOR_SEQUENCE})|${CONTROL_CHARACTER}`, 'gu')
  * Escapes terminal control characters other than this program's colours. Names and messages come
  * from registries, certificates and logs, and must not be able to forge what an operator sees.
  */
-export function forTerminal(text: string): string {
+export function forTerminal(text: string, hasColors = true): string {
   return text.replace(EITHER, (found, own: string | undefined) =>
-    own === undefined ? `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}` : found,
+    own === undefined || !hasColors
+      ? `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}${found.slice(1)}`
+      : found,
   )
+}
+
+/**
+ * Escapes what a terminal or a CI runner would obey in whole lines of output. JSON, and YAML from
+ * `kubernetesYaml`, keep their values.
+ */
+export function escapeOutput({ colors }: Pick<Io, 'colors'>, lines: string): string {
+  return withoutCommands(forTerminal(lines, colors.isColorSupported))
 }

@@ -1,6 +1,8 @@
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { LogPort } from '#shared/ports.ts'
+import { printable } from '#shared/scan/reports/common/escape.ts'
 import type { Io } from '../common/io.ts'
+import { escapeOutput } from '../common/terminal.ts'
 import { decisionNotes } from './notes.ts'
 
 /** A LogPort that prints each request: time, phase, verdict, object, cost and denial message. */
@@ -9,8 +11,8 @@ export function devLog(io: Io, deployment: Deployment): LogPort {
     const line = lineOf(io, record)
     if (line === undefined) return
     const notes = record.event === 'decision' ? decisionNotes(record, deployment) : []
-    const below = notes.map((note) => `         ${io.colors.yellow(note)}\n`).join('')
-    io.out(`${clock()} ${line}\n${below}`)
+    const below = notes.map((note) => `         ${io.colors.yellow(printable(note))}\n`).join('')
+    io.out(escapeOutput(io, `${clock()} ${line}\n${below}`))
   }
 }
 
@@ -43,13 +45,14 @@ function decisionLine(io: Io, record: Readonly<Record<string, unknown>>): string
   const used = calls === undefined ? '' : `calls ${JSON.stringify(calls)}`
   const took = words(`${ms} ms`, seal === undefined ? undefined : `seal ${seal}`, used)
   const told = message ?? (wouldDeny === undefined ? undefined : `audit mode: ${wouldDeny}`)
-  const said = told === undefined ? '' : `\n         ${told}`
+  const said =
+    told === undefined ? '' : `\n         ${printable(String(told), Number.POSITIVE_INFINITY)}`
   return `${String(phase).padEnd(8)} ${paint(String(verdict))} ${words(operation, object)}  ${dim(took)}${said}`
 }
 
 /** Joins the non-empty parts with spaces. */
 function words(...parts: readonly unknown[]): string {
-  return parts.filter((part) => part !== undefined && part !== '').join(' ')
+  return printable(parts.filter((part) => part !== undefined && part !== '').join(' '))
 }
 
 function clock(): string {

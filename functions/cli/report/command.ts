@@ -5,6 +5,7 @@ import { parseDuration } from '#functions/door/deadline.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
 import { outputFileOption, writeOutput } from '../common/output-file.ts'
+import { escapeOutput } from '../common/terminal.ts'
 import { Coverage } from './coverage.ts'
 import { csvLines } from './csv.ts'
 import { reportDocuments } from './documents.ts'
@@ -113,7 +114,7 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
     if (tally) await writeOutput(io, file, () => [htmlPage(tally, filters, gaps)])
   }
   if (writer) await writeOutput(io, outputFile, (to) => writer(to, results))
-  io.err(notes(fold?.omitted, gaps, results, options))
+  io.err(escapeOutput(io, notes(fold?.omitted, gaps, results, options)))
   const { fail, error } = summaryOf(results)
   if (failOn === undefined) return 0
   // A request that was denied before any policy came to a result is an error too.

@@ -1,3 +1,4 @@
+import { printable } from '#shared/scan/reports/common/escape.ts'
 import { messageOf } from './documents.ts'
 import { type Result, resourceName } from './fold.ts'
 
@@ -64,10 +65,11 @@ function line(cells: readonly string[]): string {
 }
 
 /**
- * Escapes a cell. A value that a spreadsheet would run as a formula gets a leading apostrophe,
+ * Escapes a cell, which is one line. A value that a spreadsheet would run as a formula gets a leading apostrophe,
  * because Pod authors control names and messages.
  */
 function cell(text: string): string {
-  const plain = /^[\s\0]*[=+\-@|%\t\r\n＝＋－＠]/u.test(text) ? `'${text}` : text
-  return /[",\r\n]/.test(plain) ? `"${plain.replaceAll('"', '""')}"` : plain
+  const shown = printable(text, Number.POSITIVE_INFINITY)
+  const plain = /^\s*[=+\-@|%＝＋－＠]/u.test(shown) ? `'${shown}` : shown
+  return /[",]/.test(plain) ? `"${plain.replaceAll('"', '""')}"` : plain
 }

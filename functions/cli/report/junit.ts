@@ -1,3 +1,4 @@
+import { junitText } from '#shared/scan/reports/common/escape.ts'
 import { messageOf } from './documents.ts'
 import { type Result, summaryOf } from './fold.ts'
 import { resourceText } from './text.ts'
@@ -28,10 +29,10 @@ function suitesOf(results: readonly Result[]): Map<string, Result[]> {
 function* suiteLines(name: string, results: readonly Result[]): Generator<string> {
   const { fail, warn, error, skip } = summaryOf(results)
   const counts = `tests="${results.length}" failures="${fail + warn}" errors="${error}" skipped="${skip}"`
-  yield `  <testsuite name="${xml(name)}" ${counts}>\n`
+  yield `  <testsuite name="${junitText(name)}" ${counts}>\n`
   for (const result of results) {
     const { policy, ms, time } = result
-    const start = `    <testcase classname="${xml(policy)}" name="${xml(resourceText(result))}" time="${Math.max(0, ms) / 1000}" timestamp="${xml(time)}"`
+    const start = `    <testcase classname="${junitText(policy)}" name="${junitText(resourceText(result))}" time="${Math.max(0, ms) / 1000}" timestamp="${junitText(time)}"`
     const inner = innerOf(result)
     yield inner === '' ? `${start}/>\n` : `${start}>\n      ${inner}\n    </testcase>\n`
   }
@@ -39,8 +40,8 @@ function* suiteLines(name: string, results: readonly Result[]): Generator<string
 }
 
 function innerOf(result: Result): string {
-  const message = xml(messageOf(result))
-  const images = xml(result.images.map(({ image }) => image).join('\n'))
+  const message = junitText(messageOf(result))
+  const images = result.images.map(({ image }) => junitText(image)).join('\n')
   switch (result.status) {
     case 'pass':
       return ''
@@ -52,22 +53,4 @@ function innerOf(result: Result): string {
     case 'warn':
       return `<failure type="${result.action}" message="${message}">${images}</failure>`
   }
-}
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  "'": '&apos;',
-  '\n': '&#10;',
-  '\t': '&#9;',
-  '\r': '&#13;',
-}
-
-/** Escapes element or attribute text. Characters that XML 1.0 forbids become U+FFFD. */
-function xml(text: string): string {
-  return text
-    .replaceAll(/[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu, '\uFFFD')
-    .replaceAll(/[&<>"'\n\t\r]/g, (character) => ESCAPES[character] ?? character)
 }

@@ -1,4 +1,5 @@
 import { wellFormed } from '#shared/bytes.ts'
+import { jsonText, sarifMessage } from '#shared/scan/reports/common/escape.ts'
 import { packageVersion } from '../common/package.ts'
 import { messageOf } from './documents.ts'
 import { type Result, resourceName } from './fold.ts'
@@ -12,10 +13,10 @@ export function* sarifLines(results: readonly Result[]): Generator<string> {
     version: packageVersion(),
     rules: policies.map((id) => ({ id, shortDescription: { text: `Image policy ${id}` } })),
   }
-  yield `{"version":"2.1.0","$schema":"https://json.schemastore.org/sarif-2.1.0.json","runs":[{"tool":${json({ driver })},"columnKind":"utf16CodeUnits","results":[`
+  yield `{"version":"2.1.0","$schema":"https://json.schemastore.org/sarif-2.1.0.json","runs":[{"tool":${jsonText({ driver })},"columnKind":"utf16CodeUnits","results":[`
   const index = new Map(policies.map((policy, at) => [policy, at]))
   for (const [at, result] of results.entries()) {
-    yield `${at === 0 ? '\n' : ',\n'}${json(resultOf(result, index.get(result.policy) ?? 0))}`
+    yield `${at === 0 ? '\n' : ',\n'}${jsonText(resultOf(result, index.get(result.policy) ?? 0))}`
   }
   yield '\n]}]}\n'
 }
@@ -28,7 +29,7 @@ function resultOf(result: Result, ruleIndex: number): Record<string, unknown> {
     ruleId: policy,
     ruleIndex,
     ...severityOf(result),
-    message: { text: `${name}: ${text}` },
+    message: sarifMessage(`${name}: ${text}`),
     locations: [
       {
         // There is no source file, but some SARIF consumers require a physical location.
@@ -71,8 +72,4 @@ function uriOf(result: Result): string {
   const parts = [result.cluster, namespace, group, kind, resourceName(result)]
   const segments = parts.filter((part): part is string => part !== undefined && part !== '')
   return segments.map((part) => encodeURIComponent(wellFormed(part))).join('/')
-}
-
-function json(value: unknown): string {
-  return JSON.stringify(value)
 }

@@ -1,3 +1,4 @@
+import { jsonText, printable } from '#shared/scan/reports/common/escape.ts'
 import type { Io } from '../common/io.ts'
 import { type Result, resourceName, summaryOf } from './fold.ts'
 
@@ -18,11 +19,11 @@ export function* textLines(io: Io, results: readonly Result[]): Generator<string
     const { status, policy, action, message = '', images, time } = result
     if (!LISTED.includes(status)) continue
     const paint = action === 'deny' ? red : yellow
-    yield `${paint(status.padEnd(5))} ${bold(plain(resourceText(result)))}  ${plain(policy)}  ${dim(`${action}, ${time}`)}\n`
-    if (message !== '') yield `      ${plain(message)}\n`
+    yield `${paint(status.padEnd(5))} ${bold(printable(resourceText(result)))}  ${printable(policy)}  ${dim(`${action}, ${printable(time)}`)}\n`
+    if (message !== '') yield `      ${printable(message)}\n`
     for (const { image, verifiedBy } of images) {
       const by = verifiedBy.length > 0 ? `  verified by ${verifiedBy.join(', ')}` : ''
-      yield `      ${dim(plain(`${image}${by}`))}\n`
+      yield `      ${dim(printable(`${image}${by}`))}\n`
     }
   }
   const summary = summaryOf(results)
@@ -30,16 +31,11 @@ export function* textLines(io: Io, results: readonly Result[]): Generator<string
   yield `${results.length} results: ${counts.join(', ')}\n`
 }
 
-/** Blanks out control and format characters, because Pod authors control parts of messages. */
-function plain(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Cf}]+/gu, ' ')
-}
-
 /** JSON: the summary and every result as the event it comes from. */
 export function* jsonLines(results: readonly Result[]): Generator<string> {
   yield `{"summary":${JSON.stringify(summaryOf(results))},"results":[`
   for (const [at, result] of results.entries()) {
-    yield `${at === 0 ? '\n' : ',\n'}${JSON.stringify(result)}`
+    yield `${at === 0 ? '\n' : ',\n'}${jsonText(result)}`
   }
   yield '\n]}\n'
 }

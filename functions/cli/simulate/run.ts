@@ -12,6 +12,7 @@ import type { Simulation } from '#shared/chain/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { badInput, refuseFaults } from '../common/faults.ts'
 import type { ExitCode, Io } from '../common/io.ts'
+import { escapeOutput } from '../common/terminal.ts'
 import { minorOf, versionNotes } from '../webhooks/version.ts'
 import { jsonText, yamlText } from './data.ts'
 import { readGiven } from './files.ts'
@@ -140,9 +141,11 @@ async function report(
     ...(html === undefined ? [] : [{ file: html, content: await pageOf(shown, notes) }]),
     ...(record === undefined ? [] : [{ file: record, content: recordingOf(simulations, secrecy) }]),
   ])
-  if (output === 'text')
-    io.out(simulationText(shown, notes, { ...io, verbose, unsubmitted, isComplete }))
-  else io.out((output === 'json' ? jsonText : yamlText)(simulationData(shown, notes)))
+  const printed =
+    output === 'text'
+      ? simulationText(shown, notes, { ...io, verbose, unsubmitted, isComplete })
+      : (output === 'json' ? jsonText : yamlText)(simulationData(shown, notes))
+  io.out(escapeOutput(io, printed))
 }
 
 async function pageOf(

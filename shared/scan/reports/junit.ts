@@ -1,9 +1,8 @@
-import { escapeHtml } from '../../chain/display/page/html.ts'
 import { groupsOf } from '../../grouped.ts'
 import { objectText } from '../names.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../report.ts'
 import { chunked } from './common/chunks.ts'
-import { printable } from './common/escape.ts'
+import { junitText } from './common/escape.ts'
 import { plainNotices, problemsOf } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { statusOf, summaryOf } from './common/summary.ts'
@@ -54,9 +53,9 @@ function* linesOf(report: ScanReport, { now }: ReportSettings): Generator<string
   yield '<?xml version="1.0" encoding="UTF-8"?>'
   yield `<testsuites name="${SCAN}" ${totals(suites.map(({ tally }) => tally))}>`
   for (const { name, cases, output, tally } of suites) {
-    yield `  <testsuite name="${xml(name)}" ${totals([tally])} timestamp="${timestamp}">`
+    yield `  <testsuite name="${junitText(name)}" ${totals([tally])} timestamp="${timestamp}">`
     for (const each of cases()) yield caseText(each, elements[each.status])
-    if (output) yield* ['    <system-out>', ...output.map(xml), '    </system-out>']
+    if (output) yield* ['    <system-out>', ...output.map(junitText), '    </system-out>']
     yield '  </testsuite>'
   }
   yield '</testsuites>'
@@ -115,22 +114,17 @@ function totals(tallies: readonly Tally[]): string {
 function caseText(each: Case, element: Element): string {
   const { classname, name, status, message, findings, template } = each
   const place = findings[0]?.place
-  const at = place ? ` file="${xml(place.file)}" line="${place.line}"` : ''
-  const start = `    <testcase classname="${xml(classname)}" name="${xml(name)}"${at}`
+  const at = place ? ` file="${junitText(place.file)}" line="${place.line}"` : ''
+  const start = `    <testcase classname="${junitText(classname)}" name="${junitText(name)}"${at}`
   if (status === 'pass') return `${start}/>`
-  if (element === 'skipped') return `${start}><skipped message="${xml(message)}"/></testcase>`
+  if (element === 'skipped') return `${start}><skipped message="${junitText(message)}"/></testcase>`
   const lines = findings.flatMap(findingLines).concat(template ? `template: ${template}` : [])
-  const body = lines.map(xml).join('\n') || xml(message)
+  const body = lines.map(junitText).join('\n') || junitText(message)
   if (element === 'none') return `${start}><system-out>${body}</system-out></testcase>`
-  return `${start}><${element} type="${status}" message="${xml(message)}">${body}</${element}></testcase>`
+  return `${start}><${element} type="${status}" message="${junitText(message)}">${body}</${element}></testcase>`
 }
 
 function findingLines(finding: ScanFinding): string[] {
   const head = `${placeText(finding.place)}: ${statusOf(finding)}: ${finding.message}`
   return [head, ...detailsOf(finding), `check: ${checkText(finding)}`]
-}
-
-/** Jenkins and GitLab attach the file that `[[ATTACHMENT|path]]` names in a test's output. */
-function xml(text: string): string {
-  return escapeHtml(printable(text)).replaceAll('[[ATTACHMENT', '[[ ATTACHMENT')
 }

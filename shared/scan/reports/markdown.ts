@@ -1,5 +1,6 @@
 import { counted, numberText } from '../../chain/display/numbers.ts'
 import type { InputFault } from '../../chain/source.ts'
+import { withoutCommands } from '../../ci-commands.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import {
   MAX_FOLDED_ITEMS,
@@ -8,7 +9,7 @@ import {
 } from '../../limits/scan-reports.ts'
 import type { ScanReport } from '../report.ts'
 import { chunked } from './common/chunks.ts'
-import { printable, withoutCommands } from './common/escape.ts'
+import { printable } from './common/escape.ts'
 import { findingsOf, firstFew, type ObjectFinding } from './common/groups.ts'
 import { plainNotices, problemsOf } from './common/problems.ts'
 import {

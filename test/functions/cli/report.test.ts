@@ -419,7 +419,7 @@ describe('other formats', () => {
     for (const cell of table.flat()) expect(cell).not.toMatch(/^[\s\0]*[=+\-@|%\t\r]/)
     const column = table[0]?.indexOf('message') ?? -1
     const messages = table.slice(1).map((row) => row[column])
-    expect(messages).toContain('a"b,c\r\nd')
+    expect(messages).toContain('a"b,c d')
     expect(messages).toContain(`'${HOSTILE[0]}`)
   })
 
@@ -450,8 +450,8 @@ describe('other formats', () => {
       1,
     ])
     const messages = elements.flatMap(({ attributes }) => attributes.message ?? [])
-    expect(messages).toContain('a"b,c\r\nd')
-    expect(messages).toContain(']]><x>&amp;</testcase>\ufffd\ufffd[31m\ufffd')
+    expect(messages).toContain('a"b,c d')
+    expect(messages).toContain(']]><x>&amp;</testcase>\\u0000\\u001b[31m\\ud800')
   })
 
   test('SARIF has a rule for every policy, levels for failures only, and a place for every result', () => {
@@ -522,7 +522,7 @@ describe('countersign report', () => {
     const { code, out, err } = await countersign(['report', log])
     expect(out).toBe(
       `error dev/shop/Deployment/web  late  audit, 2026-11-30T10:00:00.000Z
-      no  [2J answer
+      no \\u001b[2J answer
       registry.example.com/web:1  verified by release
 fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
       every image must be signed

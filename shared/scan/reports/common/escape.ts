@@ -1,3 +1,4 @@
+import { escapeHtml } from '../../../chain/display/page/html.ts'
 import { MAX_REPORTED_CHARS } from '../../../limits/scan-reports.ts'
 
 /** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */
@@ -29,17 +30,13 @@ function spelled(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
-/**
- * CI runners obey a log line that starts with `::`, even after blanks, or has `##[` or `##vso[`
- * anywhere. The escapes do not change the value of a JSON or double-quoted YAML string.
- */
-export function withoutCommands(lines: string): string {
-  const text = lines.includes('::') ? lines.replaceAll(/^([^\S\n]*)::/gm, '$1\\u003a:') : lines
-  return text.includes('##') ? text.replaceAll(/##(?=(vso)?\[)/gi, '#\\u0023') : text
-}
-
 /** Even in plain text, SARIF reads `{0}` as a placeholder and `[text](target)` as a link. */
 export function sarifMessage(...lines: string[]): { text: string } {
   const text = lines.map((line) => printable(line)).join('\n')
   return { text: text.replaceAll(/[{}]/g, '$&$&').replaceAll('](', '] (') }
+}
+
+/** Jenkins and GitLab attach the file that `[[ATTACHMENT|path]]` names in a test's output. */
+export function junitText(text: string): string {
+  return escapeHtml(printable(text)).replaceAll('[[ATTACHMENT', '[[ ATTACHMENT')
 }
