@@ -5,6 +5,13 @@ import { AttestationBudget } from './attestation-budget.ts'
 import type { CallContext } from './fetch.ts'
 import type { Silence } from './silence.ts'
 
+interface BudgetOptions {
+  signal: AbortSignal
+  silence: Silence | undefined
+  tries?: number
+  maxAttestationBytes: number
+}
+
 /** The call and byte budget shared by all sessions of one request. */
 export class SessionBudget {
   readonly context: CallContext
@@ -12,12 +19,13 @@ export class SessionBudget {
   calls = 0
   #bytes = 0
 
-  constructor(signal: AbortSignal, silence: Silence | undefined, maxAttestationBytes: number) {
+  constructor({ signal, silence, tries, maxAttestationBytes }: BudgetOptions) {
     this.attestations = new AttestationBudget(maxAttestationBytes)
     // Made on first use: most reviews are answered from memory.
     let limit: LimitFunction | undefined
     this.context = {
       signal,
+      tries,
       limit: (run) => {
         limit ??= pLimit(MAX_CONCURRENT_CALLS)
         return limit(run)

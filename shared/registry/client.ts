@@ -1,5 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import { MAX_ATTESTATION_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
+import { MAX_ATTESTATION_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
 import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { type AddressOptions, createAddressPolicy } from './address.ts'
 import { createAuth } from './auth.ts'
@@ -51,13 +51,14 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   const recent = options.tagTtlMs ? new RecentDescriptors(now, options.tagTtlMs) : undefined
   const shareFor = options.sharesQuestions ? shareQuestions(now) : undefined
   return {
-    session: (signal, requester) =>
+    session: (signal, requester, { tries } = { tries: MAX_TRIES }) =>
       createSession({
         fetch,
         addresses,
         authFor: (context, names) =>
           authWith(context, names === undefined ? credentials : credentialsFor(names)),
         signal,
+        tries,
         maxAttestationBytes: options.maxAttestationBytes ?? MAX_ATTESTATION_BYTES,
         silence: requester && silenceFor(requester),
         cluster: requester?.cluster,

@@ -24,6 +24,8 @@ export interface CallContext {
   onBytes(count: number): void
   /** Fails calls to unresponsive repositories at once. Without it every call waits for its timeout. */
   silence?: Silence
+  /** Tries of a call, the first included, unless the fetch has a number of its own. */
+  tries?: number | undefined
   /** Added to the timeout of a call whose body is known to be large, milliseconds. */
   extraMs?: number
 }
@@ -156,7 +158,10 @@ async function attemptAll(
     const result = await tryOnce(request, context, options, what)
     if ('response' in result) return result.response
     const waitMs = (result.waitMs ?? 0) + options.random() * REGISTRY_RETRY_DELAY_MS
-    if (attempt === (options.tries ?? MAX_TRIES) || options.now() + waitMs >= endsAt)
+    if (
+      attempt === (options.tries ?? context.tries ?? MAX_TRIES) ||
+      options.now() + waitMs >= endsAt
+    )
       throw result.fault
     await wait(waitMs, context.signal)
   }

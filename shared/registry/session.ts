@@ -22,6 +22,7 @@ export interface SessionOptions extends RegistryApiOptions {
   /** `names` is undefined for the default credentials. */
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
   signal: AbortSignal
+  tries: number
   silence: Silence | undefined
   maxAttestationBytes: number
   cluster: string | undefined
@@ -31,8 +32,7 @@ export interface SessionOptions extends RegistryApiOptions {
 
 /** A session whose calls abort with the signal. Only its tokens and descriptors outlive it. */
 export function createSession(options: SessionOptions): RegistrySession {
-  const { signal, silence, maxAttestationBytes } = options
-  return new Session(options, new SessionBudget(signal, silence, maxAttestationBytes), new Map())
+  return new Session(options, new SessionBudget(options), new Map())
 }
 
 /** Where the registry API of an image is. Docker Hub's is at another host than its name. */

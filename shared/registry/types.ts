@@ -99,5 +99,6 @@ export interface RegistrySession {
 
 /** One per isolate. Caches tokens across requests and, briefly, descriptors and what did not answer. */
 export interface RegistryClient {
-  session(signal: AbortSignal, requester?: Requester): RegistrySession
+  /** Without a requester, the session shares only tokens with others. */
+  session(signal: AbortSignal, requester?: Requester, options?: { tries: number }): RegistrySession
 }

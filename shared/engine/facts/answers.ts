@@ -29,6 +29,7 @@ export class Answers {
   /** What the seal names as unresponsive. A function, because the seal is opened later. */
   readonly #silent: () => readonly SilentTarget[]
   #session: RegistrySession | undefined
+  #sessionWithoutRetries: RegistrySession | undefined
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
   readonly #found = new Map<string, Promise<Verification | AttestationVerification>>()
@@ -50,7 +51,7 @@ export class Answers {
   /** Outside calls made so far, for the log line. */
   get calls(): Readonly<Record<string, number>> {
     return {
-      registry: this.#session?.calls ?? 0,
+      registry: (this.#session?.calls ?? 0) + (this.#sessionWithoutRetries?.calls ?? 0),
       kms: (this.#verifier?.kmsCalls ?? 0) - this.#kmsCallsBefore,
       cacheHits: this.#cacheHits,
       ...this.#context?.calls,
@@ -66,6 +67,22 @@ export class Answers {
   async resolve(image: string, policy: CompiledPolicy, purpose?: 'pin'): Promise<ResolvedImage> {
     const session = await this.#open(policy)
     return session.resolve(parseReference(image), purpose)
+  }
+
+  /**
+   * Resolves an image to its digest for a caller that can do without the answer: no call is tried
+   * again, and none opens the circuit breaker. The first caller's signal ends all such calls.
+   */
+  async resolveOnce(
+    image: string,
+    { credentials }: CompiledPolicy,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const { registry } = await this.#live()
+    this.#sessionWithoutRetries ??= registry.session(signal, undefined, { tries: 1 })
+    const session = this.#sessionWithoutRetries
+    const own = credentials === undefined ? session : session.withCredentials(credentials)
+    return (await own.resolve(parseReference(image))).descriptor.digest
   }
 
   /** True once any question could not be answered. */

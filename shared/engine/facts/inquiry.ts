@@ -56,6 +56,11 @@ export class Inquiry {
     return (await this.#load()).resolve(image, policy, purpose)
   }
 
+  /** See `Answers.resolveOnce`. */
+  async resolveOnce(image: string, policy: CompiledPolicy, signal: AbortSignal): Promise<string> {
+    return (await this.#load()).resolveOnce(image, policy, signal)
+  }
+
   /** Answers the questions and enters the answers, failures included, in the ledger. */
   async settle(questions: readonly Question[], ledger: CallLedger): Promise<void> {
     await (await this.#load()).settle(questions, ledger)
