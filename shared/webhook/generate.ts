@@ -99,8 +99,11 @@ async function configurationFor(
     .map((entry, index) => webhookOf(entry, names[index] ?? '', phase, options))
     .filter(({ rules }) => rules.length > 0)
     .sort((a, b) => compareTexts(a.name, b.name))
+  const hasExtractors = policies.some(({ source }) => source.base.images.length > 0)
   const keeping = await Promise.all(
-    (phase === 'mutate' ? webhooks : []).map((each) => keepDigestsWebhooks(each, baseName)),
+    (phase === 'mutate' ? webhooks : []).map((each) =>
+      keepDigestsWebhooks(each, baseName, { hasExtractors }),
+    ),
   )
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',

@@ -1,25 +1,35 @@
 import { keepDigestsName } from './names.ts'
 import { notOwned } from './owned.ts'
-import type { Webhook, WebhookCondition } from './types.ts'
+import type { Webhook } from './types.ts'
 import { CONTROLLERS, matchesWorkload, PODS } from './workloads.ts'
 
 function podSpecOf(root: string): string {
   return `${root}.spec.?jobTemplate.spec.template.spec.or(${root}.spec.?template.spec).orValue(${root}.spec)`
 }
 
-const LOSES_DIGEST: WebhookCondition = {
-  name: 'countersign.dev/loses-digest',
-  expression:
-    `['containers', 'initContainers'].exists(key, ${podSpecOf('object')}[?key].orValue([]).exists(now, ` +
-    `${podSpecOf('oldObject')}[?key].orValue([]).exists(old, old.name == now.name && old.image.startsWith(now.image + '@'))))`,
-}
+const LOSES_DIGEST = 'countersign.dev/loses-digest'
+
+const CONTAINER_LOSES_DIGEST =
+  `['containers', 'initContainers'].exists(key, ${podSpecOf('object')}[?key].orValue([]).exists(now, ` +
+  `${podSpecOf('oldObject')}[?key].orValue([]).exists(old, old.name == now.name && old.image.startsWith(now.image + '@'))))`
+
+const VOLUME_LOSES_DIGEST =
+  `${podSpecOf('object')}.?volumes.orValue([]).exists(now, now.?image.reference.hasValue() && ` +
+  `${podSpecOf('oldObject')}.?volumes.orValue([]).exists(old, old.name == now.name && old.?image.reference.orValue('').startsWith(now.image.reference + '@')))`
+
+const WITH_VOLUMES = `${CONTAINER_LOSES_DIGEST} || ${VOLUME_LOSES_DIGEST}`
 
 /**
  * An extra webhook for a mutating webhook that pins workloads on CREATE but may miss their updates.
  * It matches only updates that remove a digest. Without it, applying the same manifest twice
- * restarts Pods, and is rejected for a Job. It fails open, since it enforces nothing.
+ * restarts Pods, and is rejected for a Job. It fails open, since it enforces nothing. Only an
+ * extractor can pin an image volume.
  */
-export async function keepDigestsWebhooks(webhook: Webhook, baseName: string): Promise<Webhook[]> {
+export async function keepDigestsWebhooks(
+  webhook: Webhook,
+  baseName: string,
+  { hasExtractors }: { hasExtractors: boolean },
+): Promise<Webhook[]> {
   const { name, rules } = webhook
   const left = [PODS, ...CONTROLLERS].filter(
     (each) =>
@@ -28,6 +38,10 @@ export async function keepDigestsWebhooks(webhook: Webhook, baseName: string): P
   )
   if (left.length === 0) return []
   const owned = notOwned(left.filter((each) => each !== PODS))
+  const loses = {
+    name: LOSES_DIGEST,
+    expression: hasExtractors ? WITH_VOLUMES : CONTAINER_LOSES_DIGEST,
+  }
   return [
     {
       ...webhook,
@@ -40,7 +54,7 @@ export async function keepDigestsWebhooks(webhook: Webhook, baseName: string): P
         scope: 'Namespaced',
       })),
       failurePolicy: 'Ignore',
-      matchConditions: owned === undefined ? [LOSES_DIGEST] : [LOSES_DIGEST, owned],
+      matchConditions: owned === undefined ? [loses] : [loses, owned],
     },
   ]
 }
@@ -59,5 +73,5 @@ function maySkipImageChanges({ matchConditions = [] }: Webhook): boolean {
 
 /** True for a webhook that only keeps digests: it evaluates no policy and writes no outcome. */
 export function keepsDigestsOnly({ matchConditions }: Pick<Webhook, 'matchConditions'>): boolean {
-  return matchConditions?.[0]?.expression === LOSES_DIGEST.expression
+  return [CONTAINER_LOSES_DIGEST, WITH_VOLUMES].includes(matchConditions?.[0]?.expression ?? '')
 }

@@ -154,4 +154,36 @@ describe.each([
     expect(await called([rules([{ ...POD_RULE, operations: ['CREATE'] }])], update)).toEqual(calls)
     expect(await called([when("request.operation == 'CREATE'")], update)).toEqual(calls)
   })
+
+  test.each([
+    {
+      name: 'that takes a digest off an image volume is mutated',
+      reference: 'app:1',
+      calls: ['mutate Ignore'],
+    },
+    {
+      name: 'that keeps the digest of an image volume is not',
+      reference: 'app:1@sha256:0',
+      calls: [],
+    },
+  ])('$name', async ({ reference, calls }) => {
+    const mounting = (text: string) =>
+      around({
+        volumes: [
+          { name: 'scratch', emptyDir: {} },
+          { name: 'v', image: { reference: text } },
+        ],
+      })
+    const update = {
+      ...what,
+      operation: 'UPDATE' as const,
+      spec: mounting(reference),
+      oldSpec: mounting('app:1@sha256:0'),
+    }
+    const images = [
+      { name: 'volumes', expression: 'object.spec.volumes.map(v, v.image.reference)' },
+    ]
+    const spec = { ...rules([{ ...POD_RULE, operations: ['CREATE'] }]), images }
+    expect(await called([spec], update)).toEqual(calls)
+  })
 })
