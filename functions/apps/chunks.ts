@@ -2,6 +2,7 @@ import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { Flows } from '#functions/door/flows.ts'
 import type { Platform } from '#functions/platform/ports.ts'
+import { pinScopeOf } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
@@ -25,6 +26,7 @@ export function loadChunks(
   const callsOut = verifies || sealsByKms || hasSinks || policyBundle !== undefined
   const chunks: Chunk[] = [
     [seals, () => import('#shared/engine/existing/controlled.ts')],
+    [config.clusters.some(pinScopeOf) && seals, () => import('#shared/engine/kept-tags.ts')],
     [sealsByKms, () => loadKms(platform)],
     [hasSinks || events?.log === true, () => import('#functions/door/events/emit.ts')],
     [hasSinks, () => import('#functions/door/events/sinks.ts')],

@@ -159,7 +159,7 @@ function metadataFaults(document: ConfigDocument | null | undefined): Fault[] {
 function toConfig(document: ConfigDocument): Config {
   const { key, ...outcomes } = document.outcomes
   const { credentials, ...registries } = document.registries
-  const { policyBundle, ...rest } = document
+  const { policyBundle, pin, ...rest } = document
   return {
     ...rest,
     outcomes: {
@@ -173,6 +173,7 @@ function toConfig(document: ConfigDocument): Config {
     events: toEvents(document.events),
     ...(policyBundle && { policyBundle: toPolicyBundle(policyBundle) }),
     clusters: document.clusters.map(({ imageReview, ...cluster }) => ({
+      ...(pin && { pin }),
       ...cluster,
       ...(imageReview && { imageReview: imageReview === true ? {} : imageReview }),
       timeouts: cluster.timeouts ?? {},

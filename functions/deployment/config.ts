@@ -65,6 +65,8 @@ export interface ClusterConfig {
   mtls?: { fingerprints?: readonly string[]; subjects?: readonly string[] }
   /** `audit`: nothing is denied. `enforce` when absent. */
   mode?: 'enforce' | 'audit'
+  /** Its own, or else the top-level one. `workloads` when absent. */
+  pin?: 'workloads' | 'pods'
   limits?: { bodyBytes?: number; concurrentReviews?: number }
   /** The Kubernetes version, such as `1.31`. */
   kubernetes?: string

@@ -6,6 +6,7 @@ import {
 } from '#functions/deployment/deployment.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
+import { pinScopeOf } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { DEADLINE_RESERVE_MS } from '#shared/limits/review.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
@@ -244,7 +245,14 @@ class ReviewHandler {
     const { names, ...granted } = this.#policiesOf(cluster)
     const policies = namedPolicies(path)
     const named = { policies, known: names[scope], webhookSelects: cluster.api === undefined }
-    const call: ReviewCall = { ...every, phase, scope, ...named, ...granted }
+    const call: ReviewCall = {
+      ...every,
+      phase,
+      scope,
+      pin: pinScopeOf(cluster),
+      ...named,
+      ...granted,
+    }
     return { call, answer: await answerReview(flow, call) }
   }
 

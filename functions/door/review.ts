@@ -136,6 +136,7 @@ async function decide(
     scope,
     policies,
     webhookSelects: asked.webhookSelects === true,
+    pin: asked.pin,
     signal,
     timeMs,
     ...(granted && { granted }),

@@ -10,6 +10,16 @@ export function isControllerOwned({ object, resource }: AdmissionRequest): boole
   return isControlled(object) && !(resource.group === '' && resource.resource === 'pods')
 }
 
+/**
+ * True for a ReplicaSet without replicas. A restore brings back a Deployment's old ones without
+ * their owner, often with images that have left the registry.
+ */
+export function isEmptyReplicaSet({ object, kind }: AdmissionRequest): boolean {
+  if (kind.group !== 'apps' || kind.kind !== 'ReplicaSet' || object === null) return false
+  const spec = getOwn(object, 'spec')
+  return isJsonObject(spec) && getOwn(spec, 'replicas') === 0
+}
+
 /** True where one of the owners is marked as the controller, whatever kind it is of. */
 function isControlled(object: JsonObject | null): boolean {
   const metadata = object === null ? undefined : getOwn(object, 'metadata')

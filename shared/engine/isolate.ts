@@ -34,6 +34,13 @@ export interface Isolate {
   inquiryFor(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Inquiry
 }
 
+/** One call of a webhook, with what it needs to answer. */
+export interface EngineRun {
+  call: EngineCall
+  isolate: Isolate
+  inquiry: Inquiry
+}
+
 const NO_CONTEXT = async (): Promise<ContextPorts> => ({})
 
 /** The state that both phases of an engine share. */

@@ -1,8 +1,8 @@
-import { applyPatch } from '../admission/patch.ts'
 import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, publicFault, toAdmissionError } from '../errors.ts'
+import { pinPatches } from '../image/pin.ts'
 import {
   annotationOf,
   annotationPatch,
@@ -11,19 +11,28 @@ import {
   SEAL_ANNOTATION,
 } from '../outcome/annotation.ts'
 import { decide } from '../policy/decide.ts'
-import { viewOf } from '../policy/request-view.ts'
+import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
-import { addsNoImage, keepDigests } from './existing/unchanged.ts'
+import { warnOfMovedTags } from './existing/moved-tags.ts'
+import { addsNoImage, keepDigests, restoreDigests } from './existing/unchanged.ts'
 import { CallLedger } from './facts/ledger.ts'
 import { lastingHandOver, openHandOver } from './hand-over/open.ts'
 import { withEarlierWebhooks } from './hand-over/record.ts'
 import { sealFindings } from './hand-over/seal.ts'
-import type { Isolate } from './isolate.ts'
+import type { EngineRun, Isolate } from './isolate.ts'
+import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { toRecord, toResults, unpinnedWarnings, warningsOf } from './messages/reporting.ts'
-import { pinImages } from './pinning.ts'
+import {
+  planPins,
+  policiesToPin,
+  resolvePins,
+  selectKeepingTags,
+  withPatches,
+  writePins,
+} from './pinning.ts'
 import { requireEvidence } from './required.ts'
 import type { Engine, EngineCall, EngineDecision } from './types.ts'
 
@@ -52,20 +61,43 @@ async function mutate(
   call: EngineCall,
   isolate: Isolate,
 ): Promise<EngineDecision> {
-  const { options } = isolate
-  const inquiry = isolate.inquiryFor(call)
+  const run = { call, isolate, inquiry: isolate.inquiryFor(call) }
   const first = viewOf(sent)
-  const kept = await keepDigests(first, call, isolate)
-  const request = withPatches(sent, kept)
-  const original = request === sent ? first : viewOf(request, first)
-  if (await addsNoImage(original, call, isolate)) return unchanged(request, kept)
-  const selected = await isolate.select(request, call)
+  const kept = await keepDigests(first, run)
+  const restored = restoreDigests(kept)
+  const request = withPatches(sent, restored)
+  const [decision, warnings] = await Promise.all([
+    pinAndSeal(request === sent ? first : viewOf(request, first), run),
+    warnOfMovedTags(kept, run),
+  ])
+  if (kept.length === 0) return decision
+  return {
+    ...decision,
+    patch: [...restored, ...decision.patch],
+    warnings: [...warnings, ...decision.warnings],
+    record: { ...decision.record, kept: kept.length, calls: run.inquiry.calls },
+  }
+}
+
+async function pinAndSeal(original: RequestView, run: EngineRun): Promise<EngineDecision> {
+  const { request } = original
+  const { call, isolate, inquiry } = run
+  const { options } = isolate
+  if (await addsNoImage(original, run)) return unchanged(request)
+  const matching = await isolate.select(request, call)
+  const selected = await policiesToPin(matching, original, run)
+  if (selected.length === 0 && matching.length > 0) return admitted()
   const applied = await applyPolicies(selected, original, call, isolate, inquiry)
   const opened = await withEarlierWebhooks(await openHandOver(request, call, options), request)
   inquiry.noteSilence(opened.seal)
-  const pinning = await pinImages(applied.policies, original, inquiry)
-  const pinned = withPatches(request, pinning.patches)
   const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)
+  const pins = planPins(applied, original, await selectKeepingTags(applied.policies, original, run))
+  const pinning = await resolvePins(pins, inquiry)
+  const written = writePins(pins, pinning.digests)
+  const pinned = withPatches(
+    request,
+    pinPatches(pins, withSealedDigests(pins, pinning, handOver.facts)),
+  )
   const ledger = new CallLedger(handOver.facts, { isSealed: () => false })
   // With nothing to pin it is the same object, and its images are known already.
   const view = pinned === request ? original : viewOf(pinned, original)
@@ -82,10 +114,11 @@ async function mutate(
     ledger,
     handOver,
     silent,
+    tags: toTagFacts(pins, pinning.digests),
     ...options,
   })
   const decision = admitted({
-    patch: [...kept, ...pinning.patches, ...annotationsOn(pinned, sealed.annotations)],
+    patch: [...written, ...annotationsOn(pinned, sealed.annotations)],
     warnings: [
       ...unpinnedWarnings(pinning.failures, findings),
       // Deny policies are reported by validate, their warnings included.
@@ -95,7 +128,7 @@ async function mutate(
       ...(options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
     ],
     record: Object.assign(toRecord(findings, { inquiry, seal: handOver.use }), {
-      pinned: pinning.patches.length,
+      pinned: written.length,
       sealed:
         sealed.fault === undefined ? sealed.annotations.seal !== undefined : sealed.fault.message,
     }),
@@ -107,24 +140,15 @@ async function mutate(
  * An UPDATE without a new image keeps the old object's annotations. Otherwise re-applying a
  * manifest would change the object, and controllers that copy annotations would loop.
  */
-function unchanged(request: AdmissionRequest, kept: readonly JsonPatchOperation[]): EngineDecision {
+function unchanged(request: AdmissionRequest): EngineDecision {
   const annotations = {
     outcomes: annotationOf(request.oldObject, OUTCOMES_ANNOTATION),
     seal: annotationOf(request.oldObject, SEAL_ANNOTATION),
   }
   return admitted({
-    patch: [...kept, ...annotationsOn(request, annotations)],
-    record: { pinned: 0, kept: kept.length, sealed: false },
+    patch: annotationsOn(request, annotations),
+    record: { pinned: 0, kept: 0, sealed: false },
   })
-}
-
-/** The request with a patched object; the same request if there is no patch. */
-export function withPatches(
-  request: AdmissionRequest,
-  patches: readonly JsonPatchOperation[],
-): AdmissionRequest {
-  if (request.object === null || patches.length === 0) return request
-  return { ...request, object: applyPatch(request.object, patches) }
 }
 
 /** A subresource stores only its own part of the object, so that annotations on it would be lost or refused. */

@@ -1,17 +1,30 @@
-import type { JsonPatchOperation } from '../admission/types.ts'
+import { isEmptyReplicaSet } from '../admission/owner.ts'
+import { applyPatch } from '../admission/patch.ts'
+import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError } from '../errors.ts'
-import { isPinned, pinPatches } from '../image/pin.ts'
-import { imagesOf } from '../policy/images.ts'
+import { podTemplateOf } from '../image/extract.ts'
+import { pinPatches } from '../image/pin.ts'
+import type { ImagePlace } from '../image/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import { findTags, isNewAt } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
-import { isNewImage } from '../policy/update/new-images.ts'
+import type { Applied } from './evaluation.ts'
+import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled.ts'
 import type { Inquiry } from './facts/inquiry.ts'
+import type { EngineRun } from './isolate.ts'
 import { unpinnedText } from './messages/outage.ts'
 
-/** Digests appended to images, and the images for which that was not possible. */
+/** A tag that a policy judges with its digest. */
+export interface Pin extends ImagePlace {
+  policy: CompiledPolicy
+  /** False if the object keeps the tag, and is only judged as if it had the digest. */
+  isWritten: boolean
+}
+
+/** The digests of tags, and the tags that could not be resolved. */
 export interface Pinning {
-  patches: JsonPatchOperation[]
+  digests: ReadonlyMap<string, string>
   failures: readonly PinningFailure[]
 }
 
@@ -22,26 +35,71 @@ export interface PinningFailure {
   message: string
 }
 
-/**
- * Pins each tag that a policy with `mutateDigest` matches to its current digest. Only images in a
- * Pod spec have a known place to patch; as in Kyverno, those from custom extractors are left alone.
- */
-export async function pinImages(
+/** Drops the policies that leave a ReplicaSet without replicas to the judgement of its Pods. */
+export async function policiesToPin(
   policies: readonly PreparedPolicy[],
   view: RequestView,
-  inquiry: Inquiry,
-): Promise<Pinning> {
-  const { extraction } = view
-  if (extraction.status === 'error') return { patches: [], failures: [] }
-  const places = view.update?.images.places ?? extraction.found.images
-  const present = new Set(places.map(({ image }) => image))
-  /** Image → the policies that want it pinned. */
-  const wanted = new Map<string, CompiledPolicy[]>()
-  for (const prepared of policies) {
-    for (const image of imagesToPin(prepared, view)) {
-      if (present.has(image)) wanted.set(image, [...(wanted.get(image) ?? []), prepared.policy])
-    }
+  run: EngineRun,
+): Promise<readonly PreparedPolicy[]> {
+  return isEmptyReplicaSet(view.request) ? withoutJudgedPods(policies, view, run) : policies
+}
+
+/**
+ * Selects the policies that leave the object's tags as they are written: all in audit mode, and
+ * under `pin: pods` those that will pin and judge the same images in the workload's Pods.
+ */
+export async function selectKeepingTags(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<readonly PreparedPolicy[]> {
+  if (run.call.pin === 'nothing') return policies
+  const isTemplate = run.call.pin === 'pods' && podTemplateOf(view.request) !== undefined
+  return isTemplate ? selectJudgingPodImages(policies, view, run) : []
+}
+
+/**
+ * Lists the tags to pin. A policy with `mutateDigest` writes the digests of the tags that the
+ * request brings in. One of `keeping` writes none, and is judged with the digests of all its tags,
+ * as it would be if they had been written.
+ *
+ * An exempt tag is pinned in Pods only. Its exception covers a digest only while the tag points to
+ * it, so a template with that digest would make no more Pods once the tag is pushed again.
+ */
+export function planPins(
+  { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
+  view: RequestView,
+  keeping: readonly PreparedPolicy[],
+): Pin[] {
+  return policies.flatMap((prepared) => {
+    const { policy } = prepared
+    const isWritten = !keeping.includes(prepared)
+    if (isWritten && !policy.mutateDigest) return []
+    const exemption = isPod(view.request) ? undefined : exemptions.get(prepared)
+    return findTags(prepared, view)
+      .filter((place) => !isWritten || isNewAt(prepared, view, place))
+      .filter(({ image }) => !exemption?.exemptsTag(image))
+      .map(({ image, pointer }) => ({ image, pointer, policy, isWritten }))
+  })
+}
+
+export function isPod({ kind }: AdmissionRequest): boolean {
+  return kind.group === '' && kind.kind === 'Pod'
+}
+
+/** Groups the policies with `mutateDigest` by the tags that they pin, in the order of the pins. */
+export function groupByTag(pins: readonly Pin[]): Map<string, CompiledPolicy[]> {
+  const groups = new Map<string, CompiledPolicy[]>()
+  for (const { image, policy } of pins) {
+    const others = groups.get(image) ?? []
+    if (policy.mutateDigest && !others.includes(policy)) groups.set(image, [...others, policy])
   }
+  return groups
+}
+
+/** Resolves each tag that a policy with `mutateDigest` pins to its current digest. */
+export async function resolvePins(pins: readonly Pin[], inquiry: Inquiry): Promise<Pinning> {
+  const wanted = groupByTag(pins)
   const digests = new Map<string, string>()
   const failures = new Map<string, Failure>()
   await Promise.all(
@@ -53,7 +111,7 @@ export async function pinImages(
       }
     }),
   )
-  return { patches: pinPatches(places, digests), failures: byPolicy(wanted, failures) }
+  return { digests, failures: byPolicy(wanted, failures) }
 }
 
 /** Why an image has no digest. */
@@ -97,13 +155,22 @@ export async function digestOf(
   throw faults[0]
 }
 
-/**
- * The unpinned images that the request adds. Rewriting an existing one would restart its
- * containers.
- */
-export function imagesToPin(prepared: PreparedPolicy, view: RequestView): readonly string[] {
-  if (!prepared.policy.mutateDigest) return []
-  const images = imagesOf(prepared, view)
-  if (images.status === 'error') return []
-  return images.all.filter((image) => !isPinned(image) && isNewImage(prepared, view, image))
+/** Makes the patches that write digests into the object. */
+export function writePins(
+  pins: readonly Pin[],
+  digests: ReadonlyMap<string, string>,
+): JsonPatchOperation[] {
+  return pinPatches(
+    pins.filter(({ isWritten }) => isWritten),
+    digests,
+  )
+}
+
+/** The request with a patched object; the same request if there is no patch. */
+export function withPatches(
+  request: AdmissionRequest,
+  patches: readonly JsonPatchOperation[],
+): AdmissionRequest {
+  if (request.object === null || patches.length === 0) return request
+  return { ...request, object: applyPatch(request.object, patches) }
 }

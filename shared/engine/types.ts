@@ -24,10 +24,21 @@ export interface EngineCall {
   granted?: ReadonlySet<string>
   /** The exceptions enabled for this cluster, as `namespace/name`; absent means all. */
   exceptions?: ReadonlySet<string>
+  /**
+   * What gets digests: Pods but not the templates that they are made from, or nothing, as in audit
+   * mode. Everything when absent. A tag that is left as written is judged as if it were pinned.
+   */
+  pin?: 'pods' | 'nothing' | undefined
   /** Aborts at the deadline for the answer. */
   signal: AbortSignal
   /** Milliseconds from the start of the call to that deadline; unlimited when absent. */
   timeMs?: number
+}
+
+/** Derives `EngineCall.pin` from a cluster's config. */
+export function pinScopeOf({ mode, pin }: { mode?: string; pin?: string }): EngineCall['pin'] {
+  if (mode === 'audit') return 'nothing'
+  return pin === 'pods' ? pin : undefined
 }
 
 /**

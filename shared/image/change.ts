@@ -1,37 +1,51 @@
+import { unescapePointer } from '../admission/pointer.ts'
+import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import type { ExtractedImage } from './types.ts'
 
-/** What an UPDATE does to the images of containers. */
-export interface ImageChange {
-  /** Images that the old object does not have at the same place: in that list, in a container of that name. */
-  added: ReadonlySet<string>
-  /** The containers with an added image. One whose image is unchanged is never listed. */
-  places: readonly ExtractedImage[]
-  /** Images whose digest was removed. They are also in `added`, since a tag can move. */
-  unpinned: readonly UnpinnedImage[]
-}
-
-/** An image without its digest, and the pinned reference that it replaces. */
-export interface UnpinnedImage extends ExtractedImage {
-  before: string
-}
-
-/** Compares the images of the old and the new object, container by container. */
-export function imageChange(
+/**
+ * The images that the old object does not have at the same place: in that list, in a container of
+ * that name. An image whose digest was removed is among them, since a tag can move.
+ */
+export function addedImages(
   before: readonly ExtractedImage[],
   after: readonly ExtractedImage[],
-): ImageChange {
-  const old = new Map(before.map((image) => [placeOf(image), image.image]))
-  const places: ExtractedImage[] = []
-  const unpinned: UnpinnedImage[] = []
-  for (const image of after) {
-    const previous = old.get(placeOf(image))
-    if (previous === image.image) continue
-    places.push(image)
-    if (previous?.startsWith(`${image.image}@`)) unpinned.push({ ...image, before: previous })
-  }
-  return { added: new Set(places.map(({ image }) => image)), places, unpinned }
+): ReadonlySet<string> {
+  const old = new Map(before.map((each) => [placeOf(each), each.image]))
+  const added = after.filter((each) => old.get(placeOf(each)) !== each.image)
+  return new Set(added.map(({ image }) => image))
 }
 
 function placeOf({ extractor, container }: ExtractedImage): string {
   return `${extractor}/${container}`
+}
+
+/**
+ * Finds the text that the old object has where the pointer leads in the new one. Items of a list
+ * are matched by name, as containers and volumes are, and by position if they have none.
+ */
+export function findOldText(
+  oldObject: JsonValue,
+  object: JsonValue,
+  pointer: string,
+): string | undefined {
+  let old: JsonValue | undefined = oldObject
+  let now: JsonValue | undefined = object
+  for (const key of pointer.split('/').slice(1).map(unescapePointer)) {
+    if (Array.isArray(old) && Array.isArray(now)) {
+      const name = nameOf(now[Number(key)])
+      const isSame: boolean = name === undefined || name === nameOf(old[Number(key)])
+      old = isSame ? old[Number(key)] : old.find((item) => nameOf(item) === name)
+      now = now[Number(key)]
+    } else if (isJsonObject(old) && isJsonObject(now)) {
+      old = getOwn(old, key)
+      now = getOwn(now, key)
+    } else return undefined
+  }
+  return typeof old === 'string' ? old : undefined
+}
+
+/** In some custom resources the name is the image itself, so a digest in it does not count. */
+function nameOf(item: JsonValue | undefined): string | undefined {
+  const name = isJsonObject(item) ? getOwn(item, 'name') : undefined
+  return typeof name === 'string' ? name.split('@sha256:')[0] : undefined
 }

@@ -61,7 +61,7 @@ const EMPTY: Extraction = {
 
 /**
  * The images of a request's object, or of `oldObject` on DELETE. As in Kyverno only containers are
- * read, not image volumes (`spec.volumes[].image.reference`).
+ * read; image volumes (`spec.volumes[].image.reference`) need a policy's extractor.
  *
  * Scale, Eviction and Binding run no image and get empty lists. Kyverno gives them no lists, so
  * every expression about images denies. We keep that for CONNECT options, which can run anything in

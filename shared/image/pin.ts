@@ -1,7 +1,7 @@
 import type { JsonPatchOperation } from '../admission/types.ts'
 import { isDigest } from '../bytes.ts'
 import { withDigest } from './reference.ts'
-import type { ExtractedImage } from './types.ts'
+import type { ImagePlace } from './types.ts'
 
 /** True when the text ends in `@sha256:<64 hex>`, so that it always names the same bytes. */
 export function isPinned(image: string): boolean {
@@ -21,14 +21,14 @@ export function pinnedDigest(image: string): string | undefined {
  * `IMAGE_REFERENCE_INVALID` for an image with an entry that is not a reference.
  */
 export function pinPatches(
-  images: readonly ExtractedImage[],
+  images: readonly ImagePlace[],
   digests: ReadonlyMap<string, string>,
 ): JsonPatchOperation[] {
-  const patches: JsonPatchOperation[] = []
+  const patches = new Map<string, JsonPatchOperation>()
   for (const { image, pointer } of images) {
     const digest = digests.get(image)
     if (digest === undefined || isPinned(image)) continue
-    patches.push({ op: 'replace', path: pointer, value: withDigest(image, digest) })
+    patches.set(pointer, { op: 'replace', path: pointer, value: withDigest(image, digest) })
   }
-  return patches
+  return [...patches.values()]
 }

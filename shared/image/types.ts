@@ -12,14 +12,18 @@ export interface ImageReference {
   digest?: string
 }
 
-/** An image reference found in an object. */
-export interface ExtractedImage {
-  /** The extractor it belongs to: `containers`, `initContainers`, `ephemeralContainers`. */
-  extractor: string
-  /** The name of its container, empty where it has none. */
-  container: string
+/** An image reference and where an object has it. */
+export interface ImagePlace {
   /** JSON pointer of the string, such as `/spec/containers/0/image`. */
   pointer: string
   /** Exactly as the object has it. */
   image: string
+}
+
+/** The image of a container. */
+export interface ExtractedImage extends ImagePlace {
+  /** The extractor it belongs to: `containers`, `initContainers`, `ephemeralContainers`. */
+  extractor: string
+  /** The name of its container, empty where it has none. */
+  container: string
 }

@@ -30,6 +30,8 @@ export interface PartialExemption {
   variable: { allowedImages: readonly string[]; allowedValues: readonly string[] }
   /** Moves the exempt images out of the matched ones, noting each one's exception. */
   judge(images: MatchedImages, host: Host): JudgedImages
+  /** True if an image without a digest is exempt as it is written. That needs no registry. */
+  exemptsTag(image: string): boolean
 }
 
 export type MatchedImages = Extract<ImagesResult, { status: 'ok' }>
@@ -137,6 +139,10 @@ function partial(applying: readonly Prepared[], unjudged: Set<string>): PartialE
     withValues: applying.flatMap(({ name, allowedValues }) => (allowedValues ? [name] : [])),
     variable: { allowedImages: merged('images'), allowedValues: merged('allowedValues') },
     judge: (images, host) => judge(images, applying, host, unjudged),
+    exemptsTag(image) {
+      const answer = exceptionOf(image, applying, () => ({ kind: 'pending' }))
+      return answer.status === 'known' && answer.by !== undefined
+    },
     unjudged,
   }
 }

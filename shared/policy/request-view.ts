@@ -3,7 +3,7 @@ import { KYVERNO_CONTEXT_VALUES } from '../cel/library/kyverno-context.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import { CelError } from '../cel/values.ts'
 import { AdmissionError } from '../errors.ts'
-import { type ImageChange, imageChange } from '../image/change.ts'
+import { addedImages } from '../image/change.ts'
 import { type Extraction, extractImages } from '../image/extract.ts'
 import type { JsonObject, JsonValue } from '../json.ts'
 import { isNamespace, namespaceOf } from './selector.ts'
@@ -28,7 +28,8 @@ export interface RequestView {
 
 /** What an UPDATE changes. */
 export interface Update {
-  images: ImageChange
+  /** The images of containers that the old object does not have at the same place. */
+  added: ReadonlySet<string>
   /** The same request, had it changed nothing. */
   unchanged: RequestView
 }
@@ -69,14 +70,12 @@ function updateOf(view: RequestView): Update | undefined {
   const { operation, object, oldObject } = request
   if (operation !== 'UPDATE' || oldObject === null || extraction.status === 'error')
     return undefined
-  if (object === oldObject) return { images: NO_CHANGE, unchanged: view }
+  if (object === oldObject) return { added: new Set(), unchanged: view }
   const unchanged = viewOf({ ...request, object: oldObject }, view)
   if (unchanged.extraction.status === 'error') return undefined
-  const images = imageChange(unchanged.extraction.found.images, extraction.found.images)
-  return { images, unchanged }
+  const added = addedImages(unchanged.extraction.found.images, extraction.found.images)
+  return { added, unchanged }
 }
-
-const NO_CHANGE: ImageChange = { added: new Set(), places: [], unpinned: [] }
 
 /**
  * False on DELETE, where neither digests nor evidence are demanded: otherwise an object older than

@@ -171,6 +171,14 @@ const IMAGE_REVIEW = {
   ],
 } as const satisfies Schema
 
+/** Where digests are written. */
+export const PIN = {
+  type: 'string',
+  description:
+    'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. workloads when absent.',
+  enum: ['workloads', 'pods'],
+} as const satisfies Schema
+
 /** An entry of `clusters`. */
 export const CLUSTER = {
   type: 'object',
@@ -226,9 +234,10 @@ export const CLUSTER = {
     mode: {
       type: 'string',
       description:
-        'In audit mode, each denial becomes a warning, an audit annotation and a log line. enforce when absent.',
+        'In audit mode, no tag is pinned, and each denial becomes a warning, an audit annotation and a log line. enforce when absent.',
       enum: ['enforce', 'audit'],
     },
+    pin: { ...PIN, description: 'Overrides the top-level pin for this cluster.' },
     limits: LIMITS,
     kubernetes: {
       type: 'string',

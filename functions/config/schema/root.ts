@@ -1,5 +1,5 @@
 import type { FromSchema, Schema } from '../json-schema.ts'
-import { CLUSTER } from './cluster.ts'
+import { CLUSTER, PIN } from './cluster.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { EVENTS } from './events.ts'
 import { KMS } from './kms.ts'
@@ -81,6 +81,7 @@ export const CONFIG_SCHEMA = {
         'Skip documents that are neither image policies nor exceptions, with a warning. By default they are errors.',
     },
     exceptions: EXCEPTIONS,
+    pin: PIN,
     endpoint: ENDPOINT,
     outcomes: OUTCOMES,
     kms: KMS,

@@ -1,50 +1,75 @@
-import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest, UserInfo } from '../../admission/types.ts'
 import { podTemplateOf } from '../../image/extract.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
+import { imagesOf } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
-import type { Inquiry } from '../facts/inquiry.ts'
 import { learnNamespace } from '../facts/namespace.ts'
-import type { Isolate } from '../isolate.ts'
-import type { EngineCall } from '../types.ts'
+import type { EngineRun } from '../isolate.ts'
 
 /**
- * For a controller-owned workload, drops the policies that will judge its Pods anyway. Denying the
- * workload would make its controller retry for ever, and a forged owner reference gains nothing
- * because the Pods are still judged.
+ * Drops the policies that will judge the workload's Pods anyway. Denying a workload that a controller
+ * owns would make that controller retry for ever, and a forged owner reference gains nothing because
+ * the Pods are still judged.
  */
 export async function withoutJudgedPods(
   policies: readonly PreparedPolicy[],
   view: RequestView,
-  call: EngineCall,
-  isolate: Isolate,
-  inquiry: Inquiry,
+  run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
-  const { request } = view
-  if (policies.length === 0 || !isControllerOwned(request)) return policies
-  const judged = await Promise.all(
-    creatorsOf(request).map((creator) =>
-      judgingPod(podOf(request, creator), view, call, isolate, inquiry),
-    ),
+  if (policies.length === 0) return policies
+  const pods = await matchPods(view, run)
+  return policies.filter(
+    ({ policy }) => !pods.every(({ matching }) => matching.has(policyKey(policy))),
   )
-  return policies.filter(({ policy }) => !judged.every((keys) => keys.has(policyKey(policy))))
 }
 
-/** Keys of the policies that judge the creation of this Pod whoever creates it. */
-async function judgingPod(
+/** Selects the policies that will judge each of the workload's images again in its Pods. */
+export async function selectJudgingPodImages(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<readonly PreparedPolicy[]> {
+  const pods = await matchPods(view, run)
+  return policies.filter((prepared) => {
+    const wanted = imagesOf(prepared, view)
+    return pods.every((pod) => {
+      const forPods = pod.matching.get(policyKey(prepared.policy))
+      const found = forPods && imagesOf(forPods, pod.view)
+      return (
+        wanted.status === 'ok' &&
+        found?.status === 'ok' &&
+        wanted.all.every((image) => found.all.includes(image))
+      )
+    })
+  })
+}
+
+/** The creation of one of a workload's Pods, and the policies that judge it, by key. */
+interface MatchedPod {
+  view: RequestView
+  matching: ReadonlyMap<string, PreparedPolicy>
+}
+
+/** Matches the workload's Pod once for each user that may create it. */
+function matchPods(workload: RequestView, run: EngineRun): Promise<MatchedPod[]> {
+  const { request } = workload
+  return Promise.all(
+    creatorsOf(request).map((creator) => matchPod(podOf(request, creator), workload, run)),
+  )
+}
+
+async function matchPod(
   pod: AdmissionRequest | undefined,
-  before: RequestView,
-  call: EngineCall,
-  { select, options }: Isolate,
-  inquiry: Inquiry,
-): Promise<ReadonlySet<string>> {
-  if (pod === undefined) return new Set()
-  const view = viewOf(pod, before)
-  const selected = await select(pod, call)
+  workload: RequestView,
+  { call, isolate, inquiry }: EngineRun,
+): Promise<MatchedPod> {
+  if (pod === undefined) return { view: workload, matching: new Map() }
+  const view = viewOf(pod, workload)
+  const selected = await isolate.select(pod, call)
   await learnNamespace(selected, view, inquiry, 'match')
   const matching = selected.filter((each) => {
     if (mayTrustControllers(each.policy) || matchConditions(each, view).status !== 'matched')
@@ -52,9 +77,10 @@ async function judgingPod(
     const names = exceptionsByCreator(each.policy)
       .map(({ name }) => name)
       .filter((name) => call.exceptions?.has(name) ?? true)
-    return (each.exceptions?.about(view, options.now(), new Set(names)).status ?? 'none') === 'none'
+    const exemption = each.exceptions?.about(view, isolate.options.now(), new Set(names))
+    return (exemption?.status ?? 'none') === 'none'
   })
-  return new Set(matching.map(({ policy }) => policyKey(policy)))
+  return { view, matching: new Map(matching.map((each) => [policyKey(each.policy), each])) }
 }
 
 const SERVICE_ACCOUNTS = 'system:serviceaccounts'

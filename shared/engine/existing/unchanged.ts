@@ -1,44 +1,96 @@
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
+import type { ImagePlace } from '../../image/types.ts'
+import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { findOldImage, findTags } from '../../policy/tags.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
-import type { Isolate } from '../isolate.ts'
-import { imagesToPin } from '../pinning.ts'
-import type { EngineCall } from '../types.ts'
+import { learnNamespace } from '../facts/namespace.ts'
+import type { EngineRun } from '../isolate.ts'
+import { isPod } from '../pinning.ts'
+
+/** A tag of an update that gets the old object's digest back. */
+export interface KeptDigest extends ImagePlace {
+  /** The tag with that digest. */
+  stored: string
+  /** A policy that pins the tag, whose credentials can ask about it. */
+  policy: CompiledPolicy
+}
+
+/** A policy that pins a tag, and the request for which it does. */
+interface Claim {
+  prepared: PreparedPolicy
+  view: RequestView
+}
 
 /**
- * Patches that restore the old object's digests where an update names only the tag, as re-applying
+ * Finds the old object's digests to write back where an update names only the tag, as re-applying
  * a manifest does. Following a moved tag has to be a deliberate change.
  *
- * This covers the images of every policy that pins in such objects. Match conditions and exceptions
- * are ignored: a workload must not restart just because they now exclude it.
+ * This covers the images of every policy that pins in such objects, on update or on creation. A
+ * workload must not restart just because a match condition or an exception now excludes it.
  */
-export async function keepDigests(
-  view: RequestView,
-  call: EngineCall,
-  isolate: Isolate,
-): Promise<JsonPatchOperation[]> {
-  const unpinned = view.update?.images.unpinned ?? []
-  if (unpinned.length === 0) return []
+export async function keepDigests(view: RequestView, run: EngineRun): Promise<KeptDigest[]> {
+  if (view.update === undefined) return []
   const created = viewOf({ ...view.request, operation: 'CREATE', oldObject: null }, view)
-  const wanted = new Set<string>()
+  const found = new Map<string, { kept: KeptDigest; claims: Claim[] }>()
   for (const each of [view, created]) {
-    const policies = await ofAllWebhooks(each.request, call, isolate)
-    for (const image of policies.flatMap((policy) => imagesToPin(policy, each))) wanted.add(image)
+    for (const prepared of await ofAllWebhooks(each.request, run)) {
+      const { policy } = prepared
+      for (const place of policy.mutateDigest ? findTags(prepared, each) : []) {
+        const stored = findOldImage(view, place)
+        if (!stored?.startsWith(`${place.image}@`)) continue
+        const entry = found.get(place.pointer) ?? { kept: { ...place, stored, policy }, claims: [] }
+        entry.claims.push({ prepared, view: each })
+        found.set(place.pointer, entry)
+      }
+    }
   }
-  return unpinned
-    .filter(({ image }) => wanted.has(image))
-    .map(({ pointer, before }) => ({ op: 'replace', path: pointer, value: before }))
+  const all: KeptDigest[] = []
+  for (const { kept, claims } of found.values()) {
+    if (!mayUnpin(view.request) || !(await isExemptTag(kept.image, claims, run))) all.push(kept)
+  }
+  return all
+}
+
+/** Makes the patches that write the digests back. */
+export function restoreDigests(kept: readonly KeptDigest[]): JsonPatchOperation[] {
+  return kept.map(({ pointer, stored }) => ({ op: 'replace', path: pointer, value: stored }))
+}
+
+/** Another image would restart a Pod's container, and the API server refuses it in a Job. */
+function mayUnpin(request: AdmissionRequest): boolean {
+  return !isPod(request) && !(request.kind.group === 'batch' && request.kind.kind === 'Job')
+}
+
+/**
+ * True if an exception names the tag, and every policy that pins it exempts it or does not apply.
+ * The old digest is then dropped: the exception stops covering it once the tag has moved.
+ */
+async function isExemptTag(
+  image: string,
+  claims: readonly Claim[],
+  { call, isolate, inquiry }: EngineRun,
+): Promise<boolean> {
+  const exemptions = claims.map(({ prepared, view }) => {
+    const exemption = prepared.exceptions?.about(view, isolate.options.now(), call.exceptions)
+    if (exemption?.status === 'partial' && exemption.exemptsTag(image)) return 'image'
+    return exemption?.status === 'skipped' ? 'policy' : undefined
+  })
+  if (!exemptions.includes('image')) return false
+  for (const [index, { prepared, view }] of claims.entries()) {
+    if (exemptions[index] !== undefined) continue
+    await learnNamespace([prepared], view, inquiry, 'match')
+    if (matchConditions(prepared, view).status !== 'unmatched') return false
+  }
+  return true
 }
 
 /** True for an UPDATE in which no policy of the cluster finds a new image. */
-export async function addsNoImage(
-  view: RequestView,
-  call: EngineCall,
-  isolate: Isolate,
-): Promise<boolean> {
+export async function addsNoImage(view: RequestView, run: EngineRun): Promise<boolean> {
   if (view.update === undefined) return false
-  return !(await bringsImages(await ofAllWebhooks(view.request, call, isolate), view))
+  return !(await bringsImages(await ofAllWebhooks(view.request, run), view))
 }
 
 /**
@@ -47,8 +99,7 @@ export async function addsNoImage(
  */
 export async function ofAllWebhooks(
   request: AdmissionRequest,
-  call: EngineCall,
-  { select }: Isolate,
+  { call, isolate: { select } }: EngineRun,
 ): Promise<PreparedPolicy[]> {
   return [
     ...(await select(request, { ...call, scope: 'ivpol', policies: [] })),

@@ -25,6 +25,8 @@ export interface SealingOptions {
   ledger: CallLedger
   /** Repositories and registries that did not answer this request. */
   silent: readonly SilentTarget[]
+  /** The digests of tags that were resolved and left as written. */
+  tags: readonly Fact[]
   /** The incoming seal, which is reused if it proves the same. */
   handOver: HandOver
   policies: readonly CompiledPolicy[]
@@ -52,7 +54,7 @@ export async function sealFindings(
   call: EngineCall,
   options: SealingOptions,
 ): Promise<Sealed> {
-  const { keyRing, handOver, ledger } = options
+  const { keyRing, handOver } = options
   const others = ofOthers(handOver, findings)
   // A policy that failed open was not evaluated, so there is nothing to record.
   const reported = findings.filter((finding) => !finding.failedOpen)
@@ -77,12 +79,12 @@ export async function sealFindings(
       ...(outcomes !== undefined && { record: await recordHash(outcomes) }),
       silent: options.silent.slice(0, MAX_SILENT_TARGETS),
     }
-    const proven = provenBy(evaluated, ledger, others)
+    const proven = provenBy(evaluated, options, others)
     const key = () => keyRing.current(options.now(), call.signal)
     const seal = await sealed(proven, beside, context, key, options).catch((thrown) => {
       const isTooLarge = thrown instanceof AdmissionError && thrown.code === 'SEAL_TOO_LARGE'
       if (!isTooLarge || isEmpty(others)) throw thrown
-      return sealed(provenBy(evaluated, ledger, NO_OUTCOMES), beside, context, key, options)
+      return sealed(provenBy(evaluated, options, NO_OUTCOMES), beside, context, key, options)
     })
     return { annotations: seal === undefined ? { outcomes } : { outcomes, seal } }
   } catch (thrown) {
@@ -154,8 +156,13 @@ interface Proven {
  * The facts and policies to seal, added to those of other webhooks. A policy that ended in an error
  * is not listed as evaluated, and an unpinned image gets no facts because its tag may move.
  */
-function provenBy(findings: readonly Finding[], ledger: CallLedger, others: Outcomes): Proven {
+function provenBy(
+  findings: readonly Finding[],
+  { ledger, tags }: SealingOptions,
+  others: Outcomes,
+): Proven {
   const facts = FactSet.of(others)
+  for (const fact of tags) facts.add(fact)
   let isBorrowed = !isEmpty(others)
   for (const { prepared, status, images, exempted = NONE } of findings) {
     const { policy } = prepared

@@ -12,7 +12,7 @@ export async function bringsImages(
   view: RequestView,
 ): Promise<boolean> {
   const { update } = view
-  if (update === undefined || update.images.added.size > 0) return true
+  if (update === undefined || update.added.size > 0) return true
   if (policies.some((prepared) => extracted(prepared, view)?.size)) return true
   const failing = policies.filter((prepared) => extracted(prepared, view) === undefined)
   if (failing.length === 0) return false
@@ -24,7 +24,7 @@ export async function bringsImages(
 /** True for an image that was not there before the request. */
 export function isNewImage(prepared: PreparedPolicy, view: RequestView, image: string): boolean {
   const { update } = view
-  if (update === undefined || update.images.added.has(image)) return true
+  if (update === undefined || update.added.has(image)) return true
   return extracted(prepared, view)?.has(image) ?? true
 }
 

@@ -11,10 +11,10 @@ import { type DoubtingLedger, type ImageDoubt, isAboutImage, type Watched } from
 import { withOneImage } from './fields.ts'
 import type { PinnedRequest } from './pinning.ts'
 import { imagesRead, mayCompareDigests, sourceOf } from './sources.ts'
-import type { EngineRun, ImageCheck } from './types.ts'
+import type { ImageCheck, ScanRun } from './types.ts'
 
 /** One call of the validating webhook. */
-export interface Examination extends EngineRun, Pick<PinnedRequest, 'missing'> {
+export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {
   view: RequestView
   ledger: DoubtingLedger
 }

@@ -7,7 +7,7 @@ import { FactSet } from '../../outcome/facts.ts'
 import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { EngineRun, UnresolvedImages } from './types.ts'
+import type { ScanRun, UnresolvedImages } from './types.ts'
 
 export const NO_REGISTRY =
   'it needs the registry; use --images, or --registry FOLDER for a recording'
@@ -42,11 +42,11 @@ export function missingNamespace(name = ''): string {
 
 /** A ledger that tells the gaps in a scan's knowledge from the errors that a cluster would meet too. */
 export class DoubtingLedger extends CallLedger {
-  readonly #run: EngineRun
+  readonly #run: ScanRun
   readonly unresolved: UnresolvedImages
   #seen: Omit<Watched<never>, 'value'> = { doubts: [], calls: [] }
 
-  constructor(run: EngineRun, unresolved: UnresolvedImages) {
+  constructor(run: ScanRun, unresolved: UnresolvedImages) {
     super(new FactSet(), { isSealed: () => false })
     this.#run = run
     this.unresolved = unresolved

@@ -1,3 +1,4 @@
+import { isControllerOwned } from '../../admission/owner.ts'
 import type { Finding } from '../../engine/evaluation.ts'
 import { markPreexisting } from '../../engine/existing/preexisting.ts'
 import { requireEvidence } from '../../engine/required.ts'
@@ -35,8 +36,11 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   const selected = await isolate.select(view.request, call)
   const isNew = await bringsImages(selected, view)
   const concerned = await policiesToJudge(selected, view, { ...exam, isNew })
+  const why = isControllerOwned(view.request)
+    ? 'a controller owns the object'
+    : 'the ReplicaSet has no replicas'
   const skipped = isNew
-    ? 'a controller owns the object, so its Pods are judged instead'
+    ? `${why}, so its Pods are judged instead`
     : 'the update adds no image and changes nothing that the policy reads'
   const outcomes = new Map<CompiledPolicy, ImageOutcome>(
     selected.map(({ policy }) => [policy, { skipped }]),

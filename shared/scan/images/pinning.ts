@@ -1,40 +1,49 @@
 import { isPatchable } from '../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { applyPolicies } from '../../engine/apply-policies.ts'
-import { keepDigests, ofAllWebhooks } from '../../engine/existing/unchanged.ts'
+import { keepDigests, ofAllWebhooks, restoreDigests } from '../../engine/existing/unchanged.ts'
 import { unpinnedText } from '../../engine/messages/outage.ts'
-import { withPatches } from '../../engine/mutate.ts'
-import { digestOf, imagesToPin } from '../../engine/pinning.ts'
+import {
+  digestOf,
+  groupByTag,
+  type Pin,
+  planPins,
+  policiesToPin,
+  selectKeepingTags,
+  withPatches,
+  writePins,
+} from '../../engine/pinning.ts'
 import { toAdmissionError } from '../../errors.ts'
 import { pinPatches } from '../../image/pin.ts'
 import { withDigest } from '../../image/reference.ts'
 import { hasDigest } from '../../policy/images.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { findTags } from '../../policy/tags.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
 import { NO_REGISTRY } from './doubts.ts'
-import type { EngineRun, UnresolvedImages } from './types.ts'
+import type { ScanRun, UnresolvedImages } from './types.ts'
 
 /** Validate never sees a tag that mutate pins, so a tag that cannot be resolved here gets this. */
 const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
 
 export interface PinnedRequest {
-  /** With the digests that are known. */
+  /** With the digests that are known and get written. */
   known: AdmissionRequest
-  /** With stand-ins for the others. */
+  /** With all digests that are judged, and stand-ins for those that are not known. */
   judged: AdmissionRequest
+  /** The same without the digests that are not written; absent if all are. */
+  stored?: AdmissionRequest
   unresolved: UnresolvedImages
   /** Images that their registry does not have, with the message of mutate. */
   missing: ReadonlyMap<string, string>
 }
 
 /** The request as the mutating webhooks leave it, apart from their annotations. */
-export async function pinRequest(sent: AdmissionRequest, run: EngineRun): Promise<PinnedRequest> {
+export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<PinnedRequest> {
   if (!isPatchable(sent)) return notPinned(sent)
-  const request = withPatches(sent, await keepDigests(viewOf(sent), run.call, run.isolate))
+  const request = withPatches(sent, restoreDigests(await keepDigests(viewOf(sent), run)))
   const view = viewOf(request)
-  const { extraction, update } = view
-  const places =
-    update?.images.places ?? (extraction.status === 'ok' ? extraction.found.images : [])
-  const policies = places.length === 0 ? [] : await pinningPolicies(view, run)
+  const pins = await pinsOf(view, run)
   const digests = new Map<string, string>()
   const unresolved = new Map<string, string>()
   const missing = new Map<string, string>()
@@ -43,9 +52,8 @@ export async function pinRequest(sent: AdmissionRequest, run: EngineRun): Promis
     standIns.set(image, STAND_IN_DIGEST)
     unresolved.set(withDigest(image, STAND_IN_DIGEST), why)
   }
-  const resolve = async (image: string) => {
-    const by = policies.filter(({ images }) => images.has(image)).map(({ policy }) => policy)
-    if (by.length === 0 || hasDigest(view, image) !== false) return
+  const resolve = async ([image, by]: [string, CompiledPolicy[]]) => {
+    if (hasDigest(view, image) !== false) return
     if (run.settings.services === undefined) return standIn(image, NO_REGISTRY)
     try {
       digests.set(image, await digestOf(image, by, run.inquiry))
@@ -55,20 +63,26 @@ export async function pinRequest(sent: AdmissionRequest, run: EngineRun): Promis
       else standIn(image, `could not resolve ${image}: ${error.message}`)
     }
   }
-  await Promise.all([...new Set(places.map(({ image }) => image))].map(resolve))
-  const known = withPatches(request, pinPatches(places, digests))
-  return { known, judged: withPatches(known, pinPatches(places, standIns)), unresolved, missing }
+  await Promise.all([...groupByTag(pins)].map(resolve))
+  const known = withPatches(request, writePins(pins, digests))
+  const all = new Map([...digests, ...standIns])
+  const judged = withPatches(request, pinPatches(pins, all))
+  if (pins.every(({ isWritten }) => isWritten)) return { known, judged, unresolved, missing }
+  return { known, judged, stored: withPatches(request, writePins(pins, all)), unresolved, missing }
 }
 
 export function notPinned(request: AdmissionRequest): PinnedRequest {
   return { known: request, judged: request, unresolved: new Map(), missing: new Map() }
 }
 
-async function pinningPolicies(view: RequestView, { call, isolate, inquiry }: EngineRun) {
-  const selected = await ofAllWebhooks(view.request, call, isolate)
-  const pinning = selected.filter(({ policy }) => policy.mutateDigest)
-  const { policies } = await applyPolicies(pinning, view, call, isolate, inquiry)
-  return policies.map((each) => ({ policy: each.policy, images: new Set(imagesToPin(each, view)) }))
+async function pinsOf(view: RequestView, run: ScanRun): Promise<Pin[]> {
+  const selected = await ofAllWebhooks(view.request, run)
+  const pinning = selected.filter(
+    (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
+  )
+  const left = await policiesToPin(pinning, view, run)
+  const applied = await applyPolicies(left, view, run.call, run.isolate, run.inquiry)
+  return planPins(applied, view, await selectKeepingTags(applied.policies, view, run))
 }
 
 export function withoutStandIns(text: string): string {

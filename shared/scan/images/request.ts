@@ -4,17 +4,20 @@ import type { RequestAttributes } from '../../chain/context.ts'
 import { matchRequest } from '../../chain/match.ts'
 import { convertedTo } from '../../chain/review.ts'
 import { createIsolate, type Isolate } from '../../engine/isolate.ts'
-import type { EngineCall } from '../../engine/types.ts'
+import { selectDemandingDigests } from '../../engine/kept-tags.ts'
+import { selectKeepingTags } from '../../engine/pinning.ts'
+import { type EngineCall, pinScopeOf } from '../../engine/types.ts'
 import type { JsonObject } from '../../json.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { JudgedRequest } from '../ports.ts'
+import type { Examination } from './checks.ts'
 import { DoubtingLedger, NO_REGISTRY } from './doubts.ts'
 import { examine } from './examine.ts'
 import { lookupsIn } from './lookups.ts'
 import { outcomeOf } from './matching.ts'
 import { notPinned, pinRequest } from './pinning.ts'
-import type { EngineRun, ImageOutcome, ImageSettings } from './types.ts'
+import type { ImageOutcome, ImageSettings, ScanRun } from './types.ts'
 import { admissionRequest, type ImageWebhook, reachOf } from './webhooks.ts'
 
 /** What all requests of a scan share. */
@@ -45,7 +48,7 @@ export async function admitImages(
   const start = engineFor(asked, deployment)
   const pinning =
     reach === 'called' ? await pinRequest(sent, start({ scope: 'ivpol' })) : notPinned(sent)
-  const { known, judged, unresolved, missing } = pinning
+  const { known, judged, stored, unresolved, missing } = pinning
   const outcomes: RequestOutcomes['outcomes'] = []
   for (const { route, resource } of called) {
     const { request, guess } =
@@ -58,9 +61,24 @@ export async function admitImages(
     const found = fixed
       ? (await deployment.select(request, run.call)).map(({ policy }) => [policy, fixed] as const)
       : await examine({ ...run, ledger, missing, view: ledger.viewOf(request) })
-    for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
+    const asStored =
+      stored && !fixed
+        ? await examineStored({ ...run, ledger, missing, view: ledger.viewOf(stored) })
+        : undefined
+    for (const [policy, outcome] of found) {
+      outcomes.push({ policy, outcome: asStored?.get(policy) ?? outcome, request: judged })
+    }
   }
   return { outcomes, ...(known !== sent && known.object !== null && { pinned: known.object }) }
+}
+
+/** Examines the policies that a digest does not satisfy unless it is written. */
+async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
+  const selected = await exam.isolate.select(exam.view.request, exam.call)
+  const keeping = await selectKeepingTags(selected, exam.view, exam)
+  const demanding = selectDemandingDigests(selected, keeping).map(({ policy }) => policy)
+  if (demanding.length === 0) return new Map()
+  return new Map([...(await examine(exam))].filter(([policy]) => demanding.includes(policy)))
 }
 
 /** The request in another version. `guess` is the outcome if only a conversion webhook could tell. */
@@ -100,7 +118,7 @@ const NO_DEADLINE = new AbortController().signal
 function engineFor(
   asked: JudgedRequest,
   { settings, select }: ImageDeployment,
-): (route: ImageWebhook['route']) => EngineRun {
+): (route: ImageWebhook['route']) => ScanRun {
   const { services, now, cluster } = settings
   const client = { session: () => lookupsIn(asked.context.cluster) }
   const ports = createIsolate({
@@ -116,8 +134,9 @@ function engineFor(
   const isolate = { ...ports, select }
   const signal = services?.deadline() ?? NO_DEADLINE
   const enabled = cluster?.exceptions && { exceptions: new Set(cluster.exceptions) }
+  const common = { cluster: 'scan', policies: [], signal, pin: pinScopeOf(cluster ?? {}) }
   return (route) => {
-    const call: EngineCall = { cluster: 'scan', policies: [], signal, ...enabled, ...route }
+    const call: EngineCall = { ...common, ...enabled, ...route }
     return { asked, settings, isolate, call, inquiry: isolate.inquiryFor(call) }
   }
 }

@@ -1,8 +1,6 @@
 import type { HttpClient } from '../../cluster/types.ts'
-import type { Inquiry } from '../../engine/facts/inquiry.ts'
 import type { Live } from '../../engine/facts/types.ts'
-import type { Isolate } from '../../engine/isolate.ts'
-import type { EngineCall } from '../../engine/types.ts'
+import type { EngineRun } from '../../engine/isolate.ts'
 import type { LoadOptions } from '../../policy/document/options.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
@@ -10,6 +8,7 @@ import type { JudgedRequest } from '../ports.ts'
 /** The part of a cluster's config that verdicts depend on. */
 export interface JudgedCluster {
   mode?: string
+  pin?: string
   /** Keys of those that apply; all if absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]
@@ -34,12 +33,9 @@ export interface ImageSettings {
 }
 
 /** The engine as one webhook runs it for one request. */
-export interface EngineRun {
+export interface ScanRun extends EngineRun {
   asked: JudgedRequest
   settings: ImageSettings
-  isolate: Isolate
-  inquiry: Inquiry
-  call: EngineCall
 }
 
 /** Images that carry a stand-in digest, and why the real one is not known. */

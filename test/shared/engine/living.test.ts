@@ -530,7 +530,7 @@ describe('several webhooks on one UPDATE', () => {
     return { object, said: said(await engine.validate(request(), callFor())) }
   }
 
-  test('ask nobody about a manifest whose tags each of them has pinned one of', async () => {
+  test('verify nothing in a manifest whose tags each of them has pinned one of', async () => {
     const texts = [
       ['first', 'signed'],
       ['second', 'other'],
@@ -544,7 +544,10 @@ describe('several webhooks on one UPDATE', () => {
       object: stored,
       said: 'admitted',
     })
-    expect(world.registry.requests).toEqual([])
+    expect(world.registry.requests.map(({ method, url }) => `${method} ${url}`).sort()).toEqual([
+      'HEAD /v2/shop/other/manifests/1.0',
+      'HEAD /v2/shop/signed/manifests/1.0',
+    ])
   })
 
   test('leave the seal of one whose extractor alone sees the new image', async () => {

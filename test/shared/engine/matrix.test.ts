@@ -327,13 +327,14 @@ ${references}`
   const validations =
     '    - {expression: "images.engine.all(i, verifyImageSignatures(i, [attestors.release]) > 0)", message: widget}'
 
-  test('a custom extractor makes any resource have images; they are judged and never pinned', async () => {
+  test('a custom extractor makes any resource have images; they are pinned and judged', async () => {
     const text = about('widgets', { groups: 'example.test', spec: extractor(), validations })
     const call = await door([text])
     const mutated = await call('ivpol/mutate', requestFor(WIDGET(signed.tagged)))
     const paths = decodePatch(mutated.patch).map(({ path }) => path)
-    expect(paths.filter((path) => !path.startsWith('/metadata/annotations'))).toEqual([])
-    expect(world.registry.requests, 'what is not pinned is not resolved').toEqual([])
+    expect(paths.filter((path) => !path.startsWith('/metadata/annotations'))).toEqual([
+      '/engine/image',
+    ])
     const tagged = await call('ivpol/validate', requestFor(WIDGET(signed.tagged)))
     expect(tagged.status.message).toBe(
       `Policy signed failed: image ${signed.tagged} does not have a digest`,

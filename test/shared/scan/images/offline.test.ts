@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
+import { imageJudge } from '#shared/scan/images/judge.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import { fieldText } from '#shared/scan/names.ts'
+import type { ScanPorts } from '#shared/scan/ports.ts'
 import { manifest } from '#test/shared/chain/input/manifests.ts'
 import { POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 import { scanned, yamlOf } from '../scanned.ts'
@@ -145,6 +148,22 @@ const TABLES: Record<string, Row[]> = {
       'but not which one',
       [checking(`images.containers.all(i, i.endsWith('${DIGEST}'))`, PINS)],
       `unknown validations[0] ${IMAGE}`,
+    ],
+    [
+      "an extractor's tag is pinned too",
+      [
+        checking('true', {
+          ...PINS,
+          images: [{ name: 'own', expression: '[object.metadata.annotations.tool]' }],
+        }),
+      ],
+      'unknown validationConfigurations.mutateDigest metadata.annotations.tool',
+      {
+        object: {
+          ...pod(`${GOOD}@${DIGEST}`),
+          metadata: { name: 'web', annotations: { tool: BAD } },
+        },
+      },
     ],
     [
       'required fails if nothing verifies',
@@ -312,6 +331,38 @@ describe.each(Object.entries(TABLES))('image policies offline: %s', (_, rows) =>
       expected.split('; ').sort().join('; '),
     )
   })
+})
+
+describe('tags that the cluster leaves as written', () => {
+  const pinning = checking(OURS, { ...PINS, matchConstraints: { resourceRules: [RULE] } }, 'q')
+  const demanding = (rule: object) =>
+    checking('true', {
+      ...switched({ verifyDigest: true }),
+      matchConstraints: { resourceRules: [rule] },
+    })
+  const DEPLOYMENTS = { ...RULE, apiGroups: ['apps'], resources: ['deployments'] }
+
+  test.each([
+    { cluster: {}, rule: DEPLOYMENTS, verdict: 'unknown' },
+    { cluster: { pin: 'pods' }, rule: RULE, verdict: 'unknown' },
+    { cluster: { pin: 'pods' }, rule: DEPLOYMENTS, verdict: 'fail' },
+    { cluster: { mode: 'audit' }, rule: DEPLOYMENTS, verdict: 'unknown' },
+  ])(
+    'are $verdict in $cluster for a policy that demands digests of $rule.resources',
+    async (row) => {
+      const { cluster, rule, verdict } = row
+      const images: ScanPorts['images'] = (documents) =>
+        imageJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+      const { objects } = await scanned(
+        yamlOf(DEPLOYMENT),
+        [pinning, demanding(rule)],
+        {},
+        { images },
+      )
+      const own = objects[0]!.findings.filter(({ policy }) => policy === 'p')
+      expect([...new Set(own.map((each) => each.verdict))]).toEqual([verdict])
+    },
+  )
 })
 
 describe('documents', () => {

@@ -1,0 +1,96 @@
+import { pinPatches } from '../image/pin.ts'
+import { withDigest } from '../image/reference.ts'
+import type { FactSet } from '../outcome/facts.ts'
+import type { Fact } from '../outcome/types.ts'
+import { TAG_CALL } from '../policy/image-library.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
+import { type RequestView, viewOf } from '../policy/request-view.ts'
+import { policyKey } from '../policy/types.ts'
+import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
+import type { CallLedger } from './facts/ledger.ts'
+import type { EngineRun } from './isolate.ts'
+import { withPinningFailures } from './messages/explain.ts'
+import {
+  groupByTag,
+  type Pin,
+  type Pinning,
+  planPins,
+  resolvePins,
+  selectKeepingTags,
+  withPatches,
+} from './pinning.ts'
+
+/**
+ * Makes a fact of each digest that mutate resolved and did not write, so that validate judges the
+ * same digest without asking the registry.
+ */
+export function toTagFacts(pins: readonly Pin[], digests: ReadonlyMap<string, string>): Fact[] {
+  return pins.flatMap(({ image, policy, isWritten }): Fact[] => {
+    const digest = digests.get(image)
+    if (isWritten || digest === undefined) return []
+    const about = { policy: policyKey(policy), policyHash: policy.hash, attestor: '' }
+    return [{ ...about, function: TAG_CALL, image: withDigest(image, digest), digest }]
+  })
+}
+
+/** Reads the digests that a seal gives for tags, whichever webhook's policy resolved them. */
+function readSealedDigests(facts: FactSet): Map<string, string> {
+  const tags = facts.outcomes().facts.filter((fact) => fact.function === TAG_CALL)
+  return new Map(tags.map(({ image, digest }) => [image.slice(0, image.indexOf('@')), digest]))
+}
+
+/**
+ * Adds to mutate's digests those that an earlier webhook resolved and did not write. A policy
+ * without `mutateDigest` would have found them in the object.
+ */
+export function withSealedDigests(
+  pins: readonly Pin[],
+  { digests }: Pinning,
+  facts: FactSet,
+): ReadonlyMap<string, string> {
+  if (pins.every(({ policy }) => policy.mutateDigest)) return digests
+  const resolved = groupByTag(pins)
+  return new Map([
+    ...[...readSealedDigests(facts)].filter(([tag]) => !resolved.has(tag)),
+    ...digests,
+  ])
+}
+
+/**
+ * Evaluates the policies in the validate phase, where mutate has left tags as they were written:
+ * on the object with their digests, which come from the seal or else from the registry.
+ */
+export async function evaluateAsPinned(
+  applied: Pick<Applied, 'policies' | 'exemptions'>,
+  view: RequestView,
+  run: EngineRun,
+  { facts, ledger }: { facts: FactSet; ledger: CallLedger },
+): Promise<Finding[]> {
+  const { policies, exemptions } = applied
+  const { inquiry } = run
+  const keeping = await selectKeepingTags(policies, view, run)
+  const pins = planPins({ policies: keeping, exemptions }, view, keeping)
+  const sealed = readSealedDigests(facts)
+  const unsealed = pins.filter(({ image }) => !sealed.has(image))
+  const { digests, failures } = await resolvePins(unsealed, inquiry)
+  const pinned = withPatches(view.request, pinPatches(pins, new Map([...sealed, ...digests])))
+  const pinnedView = pinned === view.request ? view : viewOf(pinned, view)
+  const demanding = selectDemandingDigests(policies, keeping)
+  const others = policies.filter((each) => !demanding.includes(each))
+  const options = { ledger, inquiry, exemptions }
+  return [
+    ...withPinningFailures(await evaluateAll(others, pinnedView, options), failures),
+    ...(await evaluateAll(demanding, view, options)),
+  ]
+}
+
+/**
+ * Selects the policies that have to see the object as it is stored: they demand digests and will not
+ * judge its Pods, so a digest that is not written proves nothing to them about what will run.
+ */
+export function selectDemandingDigests(
+  policies: readonly PreparedPolicy[],
+  keeping: readonly PreparedPolicy[],
+): PreparedPolicy[] {
+  return policies.filter((each) => each.policy.verifyDigest && !keeping.includes(each))
+}

@@ -1,0 +1,90 @@
+import { escapePointer } from '../admission/pointer.ts'
+import { findOldText } from '../image/change.ts'
+import { isPinned } from '../image/pin.ts'
+import type { ImagePlace } from '../image/types.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
+import { MAX_IMAGES } from '../limits/review.ts'
+import { imagesOf } from './images.ts'
+import type { PreparedPolicy } from './prepare.ts'
+import { type RequestView, viewOf } from './request-view.ts'
+import { isNewImage } from './update/new-images.ts'
+
+/**
+ * Finds the policy's images that have no digest, with their places in the object. An image that an
+ * extractor builds from several fields has no place, and is left out.
+ */
+export function findTags(prepared: PreparedPolicy, view: RequestView): ImagePlace[] {
+  const images = imagesOf(prepared, view)
+  if (images.status === 'error' || view.extraction.status === 'error') return []
+  const tags = new Set(images.all.filter((image) => !isPinned(image)))
+  if (tags.size === 0) return []
+  const containers = view.extraction.found.images.filter(({ image }) => tags.has(image))
+  const extracted = prepared.extractors.flatMap(({ name }) => images.map[name] ?? [])
+  return [...containers, ...locateExtracted(prepared, view, extracted)]
+}
+
+/** True if the request writes this image into this place. Pinning any other restarts containers. */
+export function isNewAt(prepared: PreparedPolicy, view: RequestView, place: ImagePlace): boolean {
+  return isNewImage(prepared, view, place.image) && findOldImage(view, place) !== place.image
+}
+
+/** The image that the old object of an UPDATE has in this place. */
+export function findOldImage(
+  { request, update }: RequestView,
+  { pointer }: ImagePlace,
+): string | undefined {
+  return update && findOldText(request.oldObject, request.object, pointer)
+}
+
+/**
+ * Finds the fields that the extractors take their tags from, whatever the form of the expressions.
+ * Each field with the text of such a tag gets a digest of its own, and the extractors run again:
+ * the digests that they return identify the fields. If they now return other images, they do more
+ * with those fields than pass them on, and no place is certain.
+ */
+function locateExtracted(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  extracted: readonly string[],
+): ImagePlace[] {
+  const { request } = view
+  const tags = new Set(extracted.filter((image) => !isPinned(image)))
+  if (tags.size === 0 || request.object === null) return []
+  const candidates = new Map<string, ImagePlace>()
+  const object = replaceTexts(request.object, '', (image, pointer) => {
+    if (!tags.has(image) || candidates.size === MAX_IMAGES) return image
+    const marked = `${image}@sha256:${String(candidates.size).padStart(64, '0')}`
+    candidates.set(marked, { image, pointer })
+    return marked
+  })
+  if (candidates.size === 0) return []
+  const again = imagesOf(prepared, viewOf({ ...request, object }, view))
+  if (again.status === 'error') return []
+  const found = new Set(prepared.extractors.flatMap(({ name }) => again.map[name] ?? []))
+  const unmarked = new Set([...found].map((text) => candidates.get(text)?.image ?? text))
+  const isSame =
+    unmarked.size === new Set(extracted).size && extracted.every((image) => unmarked.has(image))
+  return isSame ? [...found].flatMap((text) => candidates.get(text) ?? []) : []
+}
+
+/** The API server refuses a digest in the value of a label. */
+const LABELS: ReadonlySet<string> = new Set(['labels', 'matchLabels'])
+
+/** Copies the object with each string outside of labels replaced. */
+function replaceTexts(
+  object: JsonObject,
+  pointer: string,
+  replace: (text: string, pointer: string) => string,
+): JsonObject {
+  const visit = (value: JsonValue, at: string): JsonValue => {
+    if (typeof value === 'string') return replace(value, at)
+    if (Array.isArray(value)) return value.map((item, index) => visit(item, `${at}/${index}`))
+    return isJsonObject(value) ? replaceTexts(value, at, replace) : value
+  }
+  return Object.fromEntries(
+    Object.entries(object).map(([key, value]) => [
+      key,
+      LABELS.has(key) ? value : visit(value, `${pointer}/${escapePointer(key)}`),
+    ]),
+  )
+}
