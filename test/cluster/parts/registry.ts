@@ -26,7 +26,10 @@ export async function startRegistry(workspace: Workspace) {
   const config = workspace.write('registry.yaml', {
     version: '0.1',
     log: { level: 'error', accesslog: { disabled: true } },
-    storage: { filesystem: { rootdirectory: path.join(workspace.folder, 'registry') } },
+    storage: {
+      filesystem: { rootdirectory: path.join(workspace.folder, 'registry') },
+      delete: { enabled: true },
+    },
     http: { addr: host },
   })
   const serve = () =>
@@ -62,6 +65,13 @@ export async function startRegistry(workspace: Workspace) {
         )
       }
       return { tag: `${name}:1`, pinned: `${name}:1@${digest}` }
+    },
+
+    /** Deletes an image's manifest, as a lifecycle rule does once its tag has moved. */
+    async remove({ pinned }: Image): Promise<void> {
+      const manifest = pinned.slice(host.length).replace(':1@', '/manifests/')
+      const { status } = await fetch(`${url}/v2${manifest}`, { method: 'DELETE' })
+      if (status !== 202) throw new Error(`deleting ${pinned}: the registry answered ${status}`)
     },
 
     /** What `work` gives while the registry refuses connections (`down`), or takes them and says nothing (`silent`). */

@@ -1,0 +1,157 @@
+import { describe, expect, test } from 'vitest'
+import { type KubeObject, type Workload, workload } from './parts/objects.ts'
+import { DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
+import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+
+const WITH_VOLUMES = {
+  images: [
+    {
+      name: 'volumes',
+      expression:
+        'object.spec.?volumes.orValue([]).filter(v, has(v.image)).map(v, v.image.reference)',
+    },
+  ],
+  validations: [
+    {
+      expression:
+        '(images.containers + images.volumes).all(i, verifyImageSignatures(i, [attestors.team]) > 0)',
+      message: UNSIGNED,
+    },
+  ],
+}
+
+/** A workload whose container is signed and pinned, and that mounts an image. */
+function mounting(kind: Workload, reference: string): KubeObject {
+  const object = workload(kind, images.signed.pinned)
+  podSpecOf(object).volumes = [
+    { name: 'data', image: { reference } },
+    { name: 'scratch', emptyDir: {} },
+  ]
+  return object
+}
+
+function podSpecOf({ spec }: KubeObject) {
+  return spec.template?.spec ?? spec
+}
+
+describeCluster('pinning', () => {
+  describe.each([
+    { name: 'creations and updates', operations: ['CREATE', 'UPDATE'] },
+    { name: 'creations alone', operations: ['CREATE'] },
+  ])('under a policy about image volumes in $name', ({ operations }) => {
+    installed(() => ({
+      policies: [
+        stage.policy('signed', {
+          ...WITH_VOLUMES,
+          matchConstraints: matching(['pods'], operations),
+        }),
+      ],
+    }))
+
+    test.each(['Pod', 'Job', 'Deployment'] as const)(
+      'the volume of a %s is pinned, and its manifest applies again without a diff',
+      async (kind) => {
+        const manifest = mounting(kind, images.alsoSigned.tag)
+        await ns.kubectl('apply -f -', manifest)
+        await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+        await ns.atRest()
+        expect(await ns.attempt('diff -f -', manifest)).toMatchObject({ code: 0, stdout: '' })
+        await ns.kubectl('apply -f -', manifest)
+        expect(podSpecOf(await ns.get(kind)).volumes).toContainEqual({
+          name: 'data',
+          image: expect.objectContaining({ reference: images.alsoSigned.pinned }),
+        })
+      },
+    )
+
+    test('an unsigned volume is denied', async () => {
+      expect(await ns.refusal('create -f -', mounting('Pod', images.unsigned.tag))).toContain(
+        DENIED,
+      )
+    })
+  })
+
+  describe('with an exception by tag', () => {
+    installed(() => ({
+      policies: [
+        stage.policy('signed'),
+        exception('vendor', { images: [`${stage.registry.host}/vendor/*:1`] }),
+      ],
+    }))
+
+    test('a Deployment keeps the tag, and makes Pods after the vendor has pushed it again', async () => {
+      const first = await stage.registry.push('vendor/db')
+      await ns.create(workload('Deployment', first.tag, {}, { replicas: 0 }))
+      const second = await stage.registry.push('vendor/db')
+      await ns.kubectl('scale deployment/web --replicas=1')
+      await expect.poll(() => ns.images('Pod')).toEqual([second.pinned])
+      expect(await ns.images('Deployment')).toEqual([first.tag])
+    })
+
+    test('applying the manifest again drops an old pin', async () => {
+      const { tag, pinned } = await stage.registry.push('vendor/cache')
+      await ns.kubectl('apply -f -', workload('Deployment', pinned))
+      await ns.kubectl('apply -f -', workload('Deployment', tag))
+      expect(await ns.images('Deployment')).toEqual([tag])
+    })
+  })
+
+  describe('by default', () => {
+    installed()
+
+    test('kubectl warns of a tag that has moved, and of a digest that is gone', async () => {
+      const first = await stage.registry.push(ns.name, { key: 'team' })
+      const apply = async () =>
+        (await ns.kubectl('apply -f -', workload('Deployment', first.tag))).stderr
+      await apply()
+      expect(await apply()).toBe('')
+      const second = await stage.registry.push(ns.name, { key: 'team' })
+      await expect.poll(apply).toContain(`Warning: tag ${first.tag} has moved`)
+      await stage.registry.remove(first)
+      await expect.poll(apply).toContain('is no longer in the registry')
+      await expect.poll(apply).toContain(second.pinned.slice(second.tag.length))
+      expect(await stage.registry.while('silent', apply)).toBe('')
+      expect(await ns.images('Deployment')).toEqual([first.pinned])
+    })
+
+    test('a restored ReplicaSet without replicas gets in, and its Pods do not', async () => {
+      const restored = workload('ReplicaSet', images.unsigned.tag, {}, { replicas: 0 })
+      expect((await ns.kubectl('create -f -', restored)).stderr).toContain('has no replicas')
+      expect(ns.patched()).toEqual([])
+      await ns.kubectl('scale replicaset/web --replicas=1')
+      await expect.poll(() => ns.events()).toContain(DENIED)
+      expect(await ns.list('Pod')).toEqual([])
+    })
+  })
+
+  describe.each([
+    { name: 'pin: pods', cluster: { pin: 'pods' }, inPods: 'pinned' },
+    { name: 'mode: audit', cluster: { mode: 'audit' }, inPods: 'tag' },
+  ] as const)('with $name', ({ cluster, inPods }) => {
+    installed(() => ({ cluster }))
+
+    test('a Deployment is stored as it was written, and has no diff', async () => {
+      const manifest = workload('Deployment', images.signed.tag)
+      expect((await ns.kubectl('apply -f -', manifest)).stderr).toBe('')
+      await expect.poll(() => ns.images('Pod')).toEqual([images.signed[inPods]])
+      await ns.atRest()
+      expect(await ns.images('Deployment')).toEqual([images.signed.tag])
+      expect(await ns.attempt('diff -f -', manifest)).toMatchObject({ code: 0, stdout: '' })
+    })
+
+    test('a Deployment with an unsigned tag is told so itself', async () => {
+      const { code, stderr } = await ns.attempt(
+        'create -f -',
+        workload('Deployment', images.unsigned.tag),
+      )
+      expect(stderr).toContain(UNSIGNED)
+      expect(code).toBe('mode' in cluster ? 0 : 1)
+    })
+
+    test('a digest that is stored already stays, so that switching restarts nothing', async () => {
+      await ns.kubectl('apply -f -', workload('Deployment', images.signed.pinned))
+      await ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
+      expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
+    })
+  })
+})
