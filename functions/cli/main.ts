@@ -95,6 +95,7 @@ process.exitCode = await run(process.argv.slice(2), {
   columns: process.stdout.columns ?? 100,
   signal: stop.signal,
   isInputRedirected: () => !fstatSync(0).isCharacterDevice(),
+  isInputTerminal: isatty(0),
   isInputSent: () => isInputSent(process.ppid, Boolean(process.env.CI || process.env.TF_BUILD)),
   status: process.stderr.isTTY && process.env.TERM !== 'dumb' ? showStatus : undefined,
   ask: process.stderr.isTTY && isatty(0) ? ask : undefined,

@@ -17,6 +17,8 @@ export interface Io {
   signal: AbortSignal
   /** True if standard input is a pipe or a file, and not a terminal or /dev/null. */
   isInputRedirected: () => boolean
+  /** True if reading standard input would wait for somebody to type. */
+  isInputTerminal?: boolean | undefined
   /** True if something seems to be sent there for this command. It reads nothing. */
   isInputSent?: (() => boolean) | undefined
   /** Replaces the last line on `err`; an empty text clears it. Absent unless that is a terminal. */

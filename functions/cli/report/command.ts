@@ -3,6 +3,7 @@ import { Command, Option } from 'commander'
 import { refuseOverwrite } from '#functions/disk/overwrite.ts'
 import { parseDuration } from '#functions/door/deadline.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { badInput } from '../common/faults.ts'
 import type { Cli, ExitCode, Io } from '../common/io.ts'
 import { outputFileOption, writeOutput } from '../common/output-file.ts'
 import { escapeOutput } from '../common/terminal.ts'
@@ -50,7 +51,7 @@ interface ReportOptions {
 export function reportCommand(cli: Cli): Command {
   return new Command('report')
     .description('Turn logged decisions into PolicyReports, OpenReports, SARIF, JUnit or CSV.')
-    .argument('[files...]', "logs or events, also AWS's JSON and gzip; - is standard input", ['-'])
+    .argument('[files...]', "logs or events, also AWS's JSON and gzip; - or none is standard input")
     .addOption(
       new Option('-o, --output <format>', 'output format, text by default').choices(FORMATS),
     )
@@ -75,9 +76,20 @@ export function reportCommand(cli: Cli): Command {
     .addHelpText('after', HELP)
     .action(
       cli.action('report', (files: string[], options: ReportOptions) =>
-        report(cli.io, files, { ...options, output: options.format ?? options.output }),
+        report(cli.io, logsOf(cli.io, files), {
+          ...options,
+          output: options.format ?? options.output,
+        }),
       ),
     )
+}
+
+function logsOf(io: Io, files: readonly string[]): readonly string[] {
+  if (files.length > 0) return files
+  if (!io.isInputTerminal) return ['-']
+  throw badInput(
+    'no log to read: name a file, as in `countersign report validate.log`, or pipe one in',
+  )
 }
 
 async function report(io: Io, files: readonly string[], options: ReportOptions): Promise<ExitCode> {

@@ -545,6 +545,14 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
     expect((await countersign(['report', log, ...options])).code).toBe(code)
   })
 
+  test.each([
+    ['asks for a log instead of waiting', [], 2, 'no log to read: name a file'],
+    ['reads what is typed if - says so', ['-'], 0, 'no event found'],
+  ])('on a terminal it %s', async (_, args, code, says) => {
+    const ran = await countersign(['report', ...args], { isInputTerminal: true })
+    expect([ran.code, ran.err]).toEqual([code, expect.stringContaining(says)])
+  })
+
   test('reads standard input, and compressed files', async () => {
     const input = (async function* () {
       yield await readFile(log)
