@@ -113,6 +113,11 @@ export function isWanted(
   )
 }
 
+/** True for a failure, an error or a warning. */
+export function isFinding({ status }: Pick<PolicyEvent, 'status'>): boolean {
+  return status !== 'pass' && status !== 'skip'
+}
+
 /** How many results have each status. */
 export function summaryOf(results: readonly Pick<Result, 'status'>[]): Record<EventStatus, number> {
   const summary = { pass: 0, fail: 0, warn: 0, error: 0, skip: 0 }

@@ -2,12 +2,14 @@ import { wellFormed } from '#shared/bytes.ts'
 import { jsonText, sarifMessage } from '#shared/scan/reports/common/escape.ts'
 import { packageVersion } from '../common/package.ts'
 import { messageOf } from './documents.ts'
-import { type Result, resourceName } from './fold.ts'
+import { isFinding, type Result, resourceName } from './fold.ts'
 import { resourceText } from './text.ts'
 
-/** SARIF 2.1.0, written piece by piece: a rule for every policy, a result for every resource. */
-export function* sarifLines(results: readonly Result[]): Generator<string> {
-  const policies = [...new Set(results.map(({ policy }) => policy))]
+/** SARIF 2.1.0, written piece by piece: a rule for every policy, a result for every finding. */
+export function* sarifLines(all: readonly Result[]): Generator<string> {
+  const policies = [...new Set(all.map(({ policy }) => policy))]
+  // GitHub does not read a result's `kind`, and would open an alert for each pass.
+  const results = all.filter(isFinding)
   const driver = {
     name: 'countersign',
     version: packageVersion(),
@@ -28,7 +30,8 @@ function resultOf(result: Result, ruleIndex: number): Record<string, unknown> {
   return {
     ruleId: policy,
     ruleIndex,
-    ...severityOf(result),
+    kind: 'fail',
+    level: action === 'deny' && verdict === 'deny' ? 'error' : 'warning',
     message: sarifMessage(`${name}: ${text}`),
     locations: [
       {
@@ -49,21 +52,6 @@ function resultOf(result: Result, ruleIndex: number): Record<string, unknown> {
       images: images.map(({ image }) => image),
       ...(result.exceptions && { exceptions: result.exceptions }),
     },
-  }
-}
-
-/** Level and kind: only a `fail` may have a level (SARIF 3.27.9, 3.27.10). */
-function severityOf({ status, action }: Result): { kind: string; level: string } {
-  switch (status) {
-    case 'pass':
-      return { kind: 'pass', level: 'none' }
-    case 'skip':
-      return { kind: 'notApplicable', level: 'none' }
-    case 'warn':
-      return { kind: 'fail', level: 'warning' }
-    case 'fail':
-    case 'error':
-      return { kind: 'fail', level: action === 'deny' ? 'error' : 'warning' }
   }
 }
 

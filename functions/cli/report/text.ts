@@ -1,9 +1,6 @@
 import { jsonText, printable } from '#shared/scan/reports/common/escape.ts'
 import type { Io } from '../common/io.ts'
-import { type Result, resourceName, summaryOf } from './fold.ts'
-
-/** Statuses that `--format text` lists; passes and skips are only counted. */
-const LISTED: readonly Result['status'][] = ['fail', 'error', 'warn']
+import { isFinding, type Result, resourceName, summaryOf } from './fold.ts'
 
 /** Formats a resource as `prod/shop/Deployment/web`, followed by any subresource. */
 export function resourceText(result: Result): string {
@@ -17,7 +14,7 @@ export function* textLines(io: Io, results: readonly Result[]): Generator<string
   const { bold, dim, red, yellow } = io.colors
   for (const result of results) {
     const { status, policy, action, message = '', images, time } = result
-    if (!LISTED.includes(status)) continue
+    if (!isFinding(result)) continue
     const paint = action === 'deny' ? red : yellow
     yield `${paint(status.padEnd(5))} ${bold(printable(resourceText(result)))}  ${printable(policy)}  ${dim(`${action}, ${printable(time)}`)}\n`
     if (message !== '') yield `      ${printable(message)}\n`

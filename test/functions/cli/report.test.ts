@@ -454,11 +454,12 @@ describe('other formats', () => {
     expect(messages).toContain(']]><x>&amp;</testcase>\\u0000\\u001b[31m\\ud800')
   })
 
-  test('SARIF has a rule for every policy, levels for failures only, and a place for every result', () => {
+  test('SARIF has a rule for every policy, and a result with a place for every finding', () => {
     const events = [
       eventWith(),
       eventWith({ ...fail, policy: 'denied' }),
       eventWith({ ...fail, policy: 'audited', action: 'audit', verdict: 'allow' }),
+      eventWith({ ...fail, policy: 'from-before', verdict: 'allow' }),
       eventWith({ policy: 'skipped', status: 'skip' }),
       ...hostile,
     ]
@@ -473,8 +474,7 @@ describe('other formats', () => {
     ).toEqual([
       ['audited', 'fail', 'warning'],
       ['denied', 'fail', 'error'],
-      ['signed', 'pass', 'none'],
-      ['skipped', 'notApplicable', 'none'],
+      ['from-before', 'fail', 'warning'],
     ])
     for (const result of run.results) {
       expect(run.tool.driver.rules[result.ruleIndex].id).toBe(result.ruleId)
@@ -488,7 +488,7 @@ describe('other formats', () => {
           JSON.stringify(r.partialFingerprints),
         ),
       ).size,
-    ).toBe(events.length)
+    ).toBe(run.results.length)
   })
 })
 
