@@ -22,6 +22,7 @@ export function appliedPolicies(findings: readonly Finding[], inquiry: Inquiry):
       auditAnnotations: finding.auditAnnotations,
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, inquiry)),
+      reasons: finding.reasons,
       exceptions: finding.exceptions ?? [],
     }
   })

@@ -65,6 +65,14 @@ export interface AppliedCheck {
   from: 'sealed' | 'cached' | 'live'
 }
 
+/** Why an attestor's signature or attestation of an image did not count. */
+export interface AppliedReason {
+  image: string
+  attestor: string
+  attestation?: string | undefined
+  reason: string
+}
+
 /** One policy that was applied to a request, and what it found. Plain data: nothing of it changes after the decision. */
 export interface AppliedPolicy {
   /** `name`, or `namespace/name` of a namespaced policy. */
@@ -80,6 +88,7 @@ export interface AppliedPolicy {
   /** The matched images; empty if they could not be extracted. */
   images: readonly string[]
   checks: readonly AppliedCheck[]
+  reasons: readonly AppliedReason[]
   /** Exceptions that were used, `namespace/name`. */
   exceptions: readonly string[]
 }

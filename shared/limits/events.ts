@@ -9,6 +9,9 @@ export const MAX_RECORDED_CHARS = 1024
 /** Audit annotations of one policy that an event holds: each with `MAX_RECORDED_CHARS`, so that all of it stays below 256 KiB. */
 export const MAX_EVENT_PROPERTIES = 20
 
+/** Reasons that an event holds, each with an image and a text of `MAX_RECORDED_CHARS`: likewise. */
+export const MAX_EVENT_REASONS = 20
+
 /**
  * Events queued for one sink, about a kilobyte each: a sink that is down must not fill the
  * function's memory.
@@ -29,6 +32,9 @@ export const REPORT_MAX_NESTING = 24
 
 /** `countersign report`: unreadable places that are named; the others are counted. */
 export const REPORT_NAMED_FAULTS = 5
+
+/** `countersign report`: reviews by which a decision line and its events may be apart in a log. A function writes them together, so only other instances get between them. */
+export const REPORT_PAIRING_REVIEWS = 1000
 
 /** `countersign report`: results of one report, about three kilobytes each in memory. */
 export const MAX_REPORT_RESULTS = 200_000

@@ -1,8 +1,13 @@
 import type { AdmissionRequest, Operation } from '../admission/types.ts'
-import type { AppliedPolicy, EngineDecision, ReviewPhase } from '../engine/types.ts'
+import type { AppliedPolicy, AppliedReason, EngineDecision, ReviewPhase } from '../engine/types.ts'
 import { pinnedDigest } from '../image/pin.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
-import { MAX_EVENT_PROPERTIES, MAX_RECORDED, MAX_RECORDED_CHARS } from '../limits/events.ts'
+import {
+  MAX_EVENT_PROPERTIES,
+  MAX_EVENT_REASONS,
+  MAX_RECORDED,
+  MAX_RECORDED_CHARS,
+} from '../limits/events.ts'
 
 /**
  * Statuses as policy reports spell them. `warn`: admitted unevaluated, because failurePolicy is
@@ -69,6 +74,9 @@ export interface PolicyEvent {
   properties?: Record<string, string> | undefined
   images: EventImage[]
   imagesOmitted?: number | undefined
+  /** Why signatures did not count. Absent on a pass or a skip, and in logs of earlier releases. */
+  reasons?: AppliedReason[] | undefined
+  reasonsOmitted?: number | undefined
   exceptions?: string[] | undefined
   /** Verifications by the source of their result. */
   checks: { sealed: number; cached: number; live: number }
@@ -160,6 +168,8 @@ function eventOf(common: Common, applied: AppliedPolicy): PolicyEvent {
   const { policy, autogen, status, message, images, exceptions } = applied
   const variant = autogen === undefined ? '' : `:${autogen}`
   const omitted = new Set(images).size - MAX_RECORDED
+  const reasons = status === 'pass' || status === 'skip' ? undefined : applied.reasons
+  const reasonsOmitted = (reasons?.length ?? 0) - MAX_EVENT_REASONS
   return {
     event: common.event,
     id: `${common.uid}:${phase}:${policy}${variant}`,
@@ -182,6 +192,8 @@ function eventOf(common: Common, applied: AppliedPolicy): PolicyEvent {
     properties: boundedProperties(applied.auditAnnotations),
     images: imagesOf(applied),
     imagesOmitted: omitted > 0 ? omitted : undefined,
+    reasons: reasons?.slice(0, MAX_EVENT_REASONS).map(boundedReason),
+    reasonsOmitted: reasonsOmitted > 0 ? reasonsOmitted : undefined,
     exceptions: exceptions.length > 0 ? exceptions.slice(0, MAX_RECORDED) : undefined,
     checks: countsOf(applied),
     seal: common.seal,
@@ -206,9 +218,11 @@ function actionOf(
   return phase === 'mutate' ? 'allow' : 'audit'
 }
 
-function imagesOf({ images, checks }: AppliedPolicy): EventImage[] {
+function imagesOf({ images, checks, reasons }: AppliedPolicy): EventImage[] {
   const found = new Map<string, EventImage>()
-  for (const image of images) {
+  // Where some are left out, those that failed must not be among them.
+  const failed = images.length > MAX_RECORDED ? reasons.map(({ image }) => image) : []
+  for (const image of failed.length > 0 ? [...failed, ...images] : images) {
     if (found.size === MAX_RECORDED) break
     found.set(image, { image: cut(image), digest: pinnedDigest(image), verifiedBy: [] })
   }
@@ -218,6 +232,10 @@ function imagesOf({ images, checks }: AppliedPolicy): EventImage[] {
     found.get(image)?.verifiedBy.push(by)
   }
   return [...found.values()]
+}
+
+function boundedReason({ image, attestor, attestation, reason }: AppliedReason): AppliedReason {
+  return { image: cut(image), attestor, attestation, reason: cut(reason) }
 }
 
 function countsOf({ checks }: AppliedPolicy): PolicyEvent['checks'] {

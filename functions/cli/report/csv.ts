@@ -1,6 +1,7 @@
 import { printable } from '#shared/scan/reports/common/escape.ts'
 import { messageOf } from './documents.ts'
 import { type Result, resourceName } from './fold.ts'
+import { reasonsAbout } from './reasons.ts'
 
 const COLUMNS = [
   'time',
@@ -21,6 +22,7 @@ const COLUMNS = [
   'exceptions',
   'message',
   'uid',
+  'reasons',
 ] as const
 
 /** CSV (RFC 4180) with a header, one row for every image of every result; a result without images has one row. */
@@ -53,6 +55,8 @@ function cellOf(
       return image?.verifiedBy.join(' ') ?? ''
     case 'exceptions':
       return result.exceptions?.join(' ') ?? ''
+    case 'reasons':
+      return reasonsAbout(result, image?.image).join('; ')
     case 'message':
       return messageOf(result)
     default:

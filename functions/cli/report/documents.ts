@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { EventResource } from '#shared/report/event.ts'
 import { type Result, resourceName, summaryOf } from './fold.ts'
+import { reasonLines } from './reasons.ts'
 import { entry, field, scalar } from './yaml.ts'
 
 /** The two APIs of reports. */
@@ -150,6 +151,7 @@ function propertiesText(result: Result): string {
     ['countersign.dev/subresource', resource.subresource],
     ['countersign.dev/images', images.map(({ image }) => image).join(',')],
     ['countersign.dev/verified-by', [...signers].join(',')],
+    ['countersign.dev/reasons', reasonLines(result).join('\n')],
     ['countersign.dev/review-uid', result.uid],
   ]
   let text = ''

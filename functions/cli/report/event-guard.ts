@@ -1,3 +1,4 @@
+import type { AppliedReason } from '#shared/engine/types.ts'
 import { isRecord, own } from '#shared/policy/document/shape.ts'
 import { EVENT_STATUSES, type PolicyEvent } from '#shared/report/event.ts'
 
@@ -22,6 +23,10 @@ const record = (fields: Readonly<Record<string, Guard>>): Guard => {
   return (value) => isRecord(value) && checks.every(([name, check]) => check(own(value, name)))
 }
 const texts: Guard = (value) => isRecord(value) && Object.values(value).every(text)
+
+const REASONS = list(
+  record({ image: text, attestor: text, attestation: optional(text), reason: text }),
+)
 
 const EVENT: Guard = record({
   event: oneOf('policy'),
@@ -54,6 +59,7 @@ const EVENT: Guard = record({
   message: optional(text),
   properties: optional(texts),
   images: list(record({ image: text, digest: optional(text), verifiedBy: list(text) })),
+  reasons: optional(REASONS),
   exceptions: optional(list(text)),
   checks: record({ sealed: count, cached: count, live: count }),
   seal: optional(text),
@@ -64,4 +70,9 @@ const EVENT: Guard = record({
 /** Checks the presence and type of every member of a PolicyEvent. */
 export function isEvent(value: unknown): value is PolicyEvent {
   return EVENT(value)
+}
+
+/** Checks the `reasons` of a decision line. */
+export function isReasonList(value: unknown): value is AppliedReason[] {
+  return REASONS(value)
 }

@@ -1,6 +1,7 @@
 import { junitText } from '#shared/scan/reports/common/escape.ts'
 import { messageOf } from './documents.ts'
 import { type Result, summaryOf } from './fold.ts'
+import { reasonLines } from './reasons.ts'
 import { resourceText } from './text.ts'
 
 /**
@@ -41,16 +42,17 @@ function* suiteLines(name: string, results: readonly Result[]): Generator<string
 
 function innerOf(result: Result): string {
   const message = junitText(messageOf(result))
-  const images = result.images.map(({ image }) => junitText(image)).join('\n')
+  const lines = [...result.images.map(({ image }) => image), ...reasonLines(result)]
+  const body = lines.map(junitText).join('\n')
   switch (result.status) {
     case 'pass':
       return ''
     case 'skip':
       return `<skipped message="${message}"/>`
     case 'error':
-      return `<error type="${result.action}" message="${message}">${images}</error>`
+      return `<error type="${result.action}" message="${message}">${body}</error>`
     case 'fail':
     case 'warn':
-      return `<failure type="${result.action}" message="${message}">${images}</failure>`
+      return `<failure type="${result.action}" message="${message}">${body}</failure>`
   }
 }

@@ -7,6 +7,7 @@ import { REPORT_NAMED_FAULTS } from '#shared/limits/events.ts'
 import { badInput } from '../common/faults.ts'
 import { STDIN } from '../common/input.ts'
 import type { Io } from '../common/io.ts'
+import { OlderEvents } from './older-events.ts'
 import { type LogSink, readLog } from './read.ts'
 
 /** What the logs held. */
@@ -25,16 +26,18 @@ export async function readLogs(
   into: Omit<LogSink, 'fault'>,
 ): Promise<Reading> {
   const reading: Reading = { events: 0, decisions: 0, unreadable: 0, faults: [] }
+  const older = new OlderEvents(into.event)
   for (const file of files) {
     const name = file === '-' ? STDIN : file
     const told = new Set<string>()
     const sink: LogSink = {
       event(event) {
         reading.events++
-        into.event(event)
+        older.addEvent(event)
       },
       decision(record) {
         reading.decisions++
+        older.addDecision(record)
         into.decision(record)
       },
       fault(message, line) {
@@ -50,6 +53,7 @@ export async function readLogs(
       throw unreadableFile(name, thrown)
     }
   }
+  older.end()
   return reading
 }
 

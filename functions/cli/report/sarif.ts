@@ -3,6 +3,7 @@ import { jsonText, sarifMessage } from '#shared/scan/reports/common/escape.ts'
 import { packageVersion } from '../common/package.ts'
 import { messageOf } from './documents.ts'
 import { isFinding, type Result, resourceName } from './fold.ts'
+import { reasonLines } from './reasons.ts'
 import { resourceText } from './text.ts'
 
 /** SARIF 2.1.0, written piece by piece: a rule for every policy, a result for every finding. */
@@ -32,7 +33,7 @@ function resultOf(result: Result, ruleIndex: number): Record<string, unknown> {
     ruleIndex,
     kind: 'fail',
     level: action === 'deny' && verdict === 'deny' ? 'error' : 'warning',
-    message: sarifMessage(`${name}: ${text}`),
+    message: sarifMessage(`${name}: ${text}`, ...reasonLines(result)),
     locations: [
       {
         // There is no source file, but some SARIF consumers require a physical location.
@@ -50,6 +51,7 @@ function resultOf(result: Result, ruleIndex: number): Record<string, unknown> {
       time,
       reviewUid: uid,
       images: images.map(({ image }) => image),
+      reasons: result.reasons,
       ...(result.exceptions && { exceptions: result.exceptions }),
     },
   }

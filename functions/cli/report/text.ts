@@ -1,6 +1,7 @@
 import { jsonText, printable } from '#shared/scan/reports/common/escape.ts'
 import type { Io } from '../common/io.ts'
 import { isFinding, type Result, resourceName, summaryOf } from './fold.ts'
+import { reasonsAbout } from './reasons.ts'
 
 /** Formats a resource as `prod/shop/Deployment/web`, followed by any subresource. */
 export function resourceText(result: Result): string {
@@ -21,6 +22,7 @@ export function* textLines(io: Io, results: readonly Result[]): Generator<string
     for (const { image, verifiedBy } of images) {
       const by = verifiedBy.length > 0 ? `  verified by ${verifiedBy.join(', ')}` : ''
       yield `      ${dim(printable(`${image}${by}`))}\n`
+      for (const reason of reasonsAbout(result, image)) yield `        ${printable(reason)}\n`
     }
   }
   const summary = summaryOf(results)

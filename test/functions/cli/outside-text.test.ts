@@ -31,6 +31,7 @@ describe('text from outside stays text', () => {
     message: TEXT,
     properties: { [TEXT]: TEXT },
     images: [{ image: TEXT, verifiedBy: [TEXT] }],
+    reasons: [{ image: TEXT, attestor: TEXT, attestation: TEXT, reason: TEXT }],
     resource: { ...eventWith().resource, name: TEXT },
   })
   const report = (format: string) =>

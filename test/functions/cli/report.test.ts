@@ -414,7 +414,7 @@ describe('other formats', () => {
   test('CSV has a row for every image, and no cell that a spreadsheet would run', () => {
     const lines = [...csvLines(folded([eventWith({ images: [] }), ...hostile]))]
     const table = parseCsv(lines.join(''))
-    expect(new Set(table.map((row) => row.length))).toEqual(new Set([18]))
+    expect(new Set(table.map((row) => row.length))).toEqual(new Set([19]))
     expect(table).toHaveLength(2 + HOSTILE.length)
     for (const cell of table.flat()) expect(cell).not.toMatch(/^[\s\0]*[=+\-@|%\t\r]/)
     const column = table[0]?.indexOf('message') ?? -1

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { AppliedPolicy, Engine, EngineDecision } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { MAX_RECORDED, MAX_RECORDED_CHARS } from '#shared/limits/events.ts'
+import { MAX_EVENT_REASONS, MAX_RECORDED, MAX_RECORDED_CHARS } from '#shared/limits/events.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
 import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/report/event.ts'
 import {
@@ -208,6 +208,7 @@ const APPLIED: AppliedPolicy = {
   auditAnnotations: {},
   images: [],
   checks: [],
+  reasons: [],
   exceptions: [],
 }
 
@@ -218,6 +219,19 @@ const withApplied = (...applied: Partial<AppliedPolicy>[]): EngineDecision => ({
 
 describe('policyEvents', () => {
   const pod = podWith(['app:1'])
+
+  test('keeps the reasons of a failure within bounds, and their images before others', () => {
+    const images = Array.from({ length: 2 * MAX_RECORDED }, (_, at) => `app:${at}`)
+    const reasons = images
+      .slice(-MAX_EVENT_REASONS - 1)
+      .map((image) => ({ image, attestor: 'key', reason: 'x'.repeat(2 * MAX_RECORDED_CHARS) }))
+    const decision = withApplied({ status: 'fail', images, reasons }, { images, reasons })
+    const [failed, passed] = policyEvents(reviewed(decision, pod))
+    expect([failed?.reasons?.length, failed?.reasonsOmitted]).toEqual([MAX_EVENT_REASONS, 1])
+    expect(failed?.reasons?.[0]?.reason).toHaveLength(MAX_RECORDED_CHARS)
+    expect(failed?.images[0]?.image).toBe(reasons[0]?.image)
+    expect(passed?.reasons).toBeUndefined()
+  })
 
   test('tells namespaced policies and their variants apart', () => {
     const [event] = policyEvents(reviewed(withApplied({}), pod))

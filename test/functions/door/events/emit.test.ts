@@ -27,6 +27,7 @@ const APPLIED: AppliedPolicy = {
   auditAnnotations: {},
   images: ['app:1'],
   checks: [],
+  reasons: [],
   exceptions: [],
 }
 
