@@ -82,6 +82,20 @@ test.each([
   expect(await page.locator('#registries').innerText()).toMatch(/whole reviews.*Left out: 1 review/)
 })
 
+test('a denial has its workload, message and reason, and not the signed sidecar', async () => {
+  const event = eventWith({
+    ...denied,
+    message: 'must be signed',
+    images: [...images('app:1'), { image: 'sidecar:1', verifiedBy: ['release'] }],
+    reasons: [{ image: 'app:1', attestor: 'release', reason: 'not by this key' }],
+  })
+  const page = await open([event, { ...event, uid: 'again', time: at(5) }])
+  expect(await rows(page, 'denied')).toEqual([
+    'prod/shop/Deployment/web signed: must be signed app:1 attestor release: not by this key 2 2026-11-30 10:05',
+  ])
+  expect(await rows(page, 'image')).toEqual(['app:1 2 0 0 0', 'sidecar:1 0 0 0 2'])
+})
+
 test('bars are as high as their counts', async () => {
   const bars = (await open(LOG)).locator('.bars').first().getByRole('img')
   expect(await bars.count()).toBe(60)
@@ -122,11 +136,13 @@ test.each(SCREENS)(
       policy: MARKUP,
       message: `${MARKUP}\u202e${'x'.repeat(900)}`,
       images: images(MARKUP),
+      reasons: [{ image: MARKUP, attestor: MARKUP, reason: MARKUP + 'x'.repeat(900) }],
       resource: { ...eventWith().resource, name: MARKUP },
     }
-    const page = await open([...LOG, eventWith(tainted), '{"cut'], '', screen)
+    const refused = eventWith({ ...tainted, ...denied, uid: 'refused' })
+    const page = await open([...LOG, eventWith(tainted), refused, '{"cut'], '', screen)
     expect(await legibilityOf(page)).toEqual({ scheme: screen.colorScheme, faint: [], cutOff: [] })
-    for (const id of ['audit', 'policy', 'cluster', 'image']) {
+    for (const id of ['denied', 'audit', 'policy', 'cluster', 'image']) {
       expect(await page.locator(`#${id}`).innerText()).toContain(MARKUP)
     }
     expect(await page.locator('marquee, script').count()).toBe(0)

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Tally } from '#functions/cli/report/html/tally.ts'
+import type { PolicyEvent } from '#shared/report/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from './harness.ts'
 import { streamOf } from './report-logs.ts'
@@ -43,7 +44,42 @@ describe('the page of a log', () => {
     const images = [...'abcde'].map((image) => ({ image, verifiedBy: [] }))
     const { out } = await pageOf([eventWith({ ...AUDITED, images, message: '<b>"\u202e' })])
     expect(out).toContain('signed: &#60;b&#62;&#34;\\u202e</p>')
-    expect(out).toContain('a, b, c and 2 more')
+    expect(out).toMatch(/>a<.*>b<.*>c<.*and 2 more images/s)
+  })
+
+  const SIDECAR = { image: 'app:10', verifiedBy: ['release'] }
+  const APP = { image: 'app:1', verifiedBy: [] }
+  const DENIED = {
+    status: 'fail',
+    action: 'deny',
+    verdict: 'deny',
+    images: [SIDECAR, APP],
+  } as const
+
+  test.each<[string, Partial<PolicyEvent>[], string[]]>([
+    ['that nobody verified', [{}], ['app:1']],
+    [
+      'that has a reason',
+      [{ reasons: [{ image: 'app:10', attestor: 'a', reason: 'no SBOM' }] }],
+      ['app:10'],
+    ],
+    ['that the message names', [{ message: 'not allowed: app:10.' }], ['app:10']],
+    ['of one policy, though another passed', [{}, { policy: 'b', status: 'pass' }], ['app:1']],
+    ['of each policy', [{}, { policy: 'b', message: 'app:10' }], ['app:10', 'app:1']],
+    ['or all, if all were verified', [{ images: [SIDECAR] }], ['app:10']],
+  ])('blames the image %s', (_, changes, blamed) => {
+    const events = changes.map((each) =>
+      eventWith({ ...DENIED, images: [...DENIED.images], ...each }),
+    )
+    for (const ordered of [events, events.toReversed()]) {
+      const tally = new Tally({})
+      for (const event of ordered) tally.add(event)
+      for (const [image, { denied, admitted }] of tally.images.named) {
+        expect([image, denied, admitted]).toEqual(
+          blamed.includes(image) ? [image, 1, 0] : [image, 0, 1],
+        )
+      }
+    }
   })
 
   test('keeps no more of a workload than it shows', () => {

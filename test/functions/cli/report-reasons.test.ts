@@ -32,7 +32,7 @@ function report(format: string, records: readonly object[]) {
 describe('the reason of a denial', () => {
   const event = { ...DENIED, reasons: [OTHER_KEY] }
 
-  test.each(['text', 'json', 'csv', 'junit', 'sarif', 'policyreport', 'openreports'])(
+  test.each(['text', 'json', 'csv', 'junit', 'sarif', 'policyreport', 'openreports', 'html'])(
     'is in -o %s',
     async (format) => {
       expect((await report(format, [event])).out).toContain(OTHER_KEY.reason)

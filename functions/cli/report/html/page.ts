@@ -8,7 +8,7 @@ import { chartView } from './chart.ts'
 import { OUTCOMES, totalOf } from './counts.ts'
 import { LABELS, shown, timeText } from './parts.ts'
 import { STYLE } from './style.ts'
-import { auditView, countsView, registriesView } from './tables.ts'
+import { auditView, countsView, deniedView, registriesView } from './tables.ts'
 import type { Tally } from './tally.ts'
 import type { Timeline } from './timeline.ts'
 
@@ -36,10 +36,11 @@ const NO_REVIEWS =
 function sections(tally: Tally): Markup {
   return html`${tiles(tally)}
     ${chartView(tally.timeline)}
+    ${deniedView(tally)}
     ${auditView(tally)}
     ${countsView('Policy', 'What each policy made of the reviews that it matched.', tally.policies)}
     ${countsView('Cluster', 'What became of the reviews of each cluster.', tally.clusters)}
-    ${countsView('Image', 'A review counts for every image in it, so a sidecar shares the verdict on its Pod.', tally.images)}
+    ${countsView('Image', 'A finding counts for the images that caused it. A signed sidecar is not at fault when its Pod is denied.', tally.images, { ...LABELS, admitted: 'Not at fault' })}
     ${registriesView(tally)}
     <p class="muted">A review is one call of a validating webhook, or one image review. Dry runs are left out, and the mutate phase counts for registries only. Results that events.include leaves out of the log are missing.</p>`
 }

@@ -39,6 +39,7 @@ thead th { background: var(--inset); color: var(--muted); font-size: 0.75rem; fo
 .figure { width: 150px; padding-left: 0; font-variant-numeric: tabular-nums; text-align: right; white-space: nowrap; }
 td:is(.denied, .undecided, .warned, .changed) { color: var(--tone); font-weight: 600; }
 td.none { color: var(--muted); }
+.reason { padding-left: 16px; }
 .meter { display: flex; height: 4px; margin-top: 5px; }
 .meter i { min-width: 2px; }
 .chips { display: flex; flex-wrap: wrap; gap: 6px; padding: 0 16px 12px; }

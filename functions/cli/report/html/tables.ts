@@ -2,13 +2,18 @@ import { counted, numberText } from '#shared/chain/display/numbers.ts'
 import { html, type Markup } from '#shared/chain/display/page/html.ts'
 import { OUTCOMES, type OutcomeCounts, type Rows, totalOf } from './counts.ts'
 import { card, figure, LABELS, percentOf, shown, table, timeText } from './parts.ts'
-import type { AuditedWorkload, Tally } from './tally.ts'
+import type { FaultedWorkload, Tally } from './tally.ts'
 
 /** Policies above the table of workloads. */
 const SOME = 12
 
 /** Outcomes by policy, cluster or image, worst first. */
-export function countsView(noun: string, note: string, rows: Rows<OutcomeCounts>): Markup {
+export function countsView(
+  noun: string,
+  note: string,
+  rows: Rows<OutcomeCounts>,
+  labels = LABELS,
+): Markup {
   const refused = ({ denied, undecided }: OutcomeCounts) => denied + undecided
   const sorted = [...rows.named].sort(
     ([name, a], [other, b]) =>
@@ -23,11 +28,19 @@ export function countsView(noun: string, note: string, rows: Rows<OutcomeCounts>
         html`<i class="${each}" style="width:${percentOf(counts[each], totalOf(counts))}"></i>`,
     )
     return html`<th scope="row">${shown(name)}<span class="meter">${shares}</span></th>
-      ${OUTCOMES.map((each) => figure(LABELS[each], numberText(counts[each]), counts[each] > 0 ? each : 'none'))}`
+      ${OUTCOMES.map((each) => figure(labels[each], numberText(counts[each]), counts[each] > 0 ? each : 'none'))}`
   }
-  const columns = [noun, ...OUTCOMES.map((each) => LABELS[each])]
+  const columns = [noun, ...OUTCOMES.map((each) => labels[each])]
   const body = sorted.length > 0 && table({ columns, rows: sorted, cells, isFull: rows.isFull })
   return card(noun.toLowerCase(), `By ${noun.toLowerCase()}`, note, body)
+}
+
+/** Says nothing if no review was denied. */
+export function deniedView({ denied }: Tally): Markup | false {
+  if (denied.named.size === 0) return false
+  const note =
+    'As cluster/namespace/kind/name, with the last message of each policy. A workload may have been fixed since.'
+  return card('denied', 'Denied workloads', note, workloadTable(denied, 'denied'))
 }
 
 export function auditView({ audited, wouldDeny, wouldDenyBy }: Tally): Markup {
@@ -42,30 +55,40 @@ export function auditView({ audited, wouldDeny, wouldDenyBy }: Tally): Markup {
   const badges = policies
     .slice(0, SOME)
     .map(([name, { reviews }]) => html`<li>${shown(name)} <b>${numberText(reviews)}</b></li>`)
-  const rows = [...audited.named.values()].sort((a, b) => b.reviews - a.reviews || b.time - a.time)
-  const columns = ['Workload', 'Reviews', 'Last seen']
   return card(
     'audit',
     title,
     note,
     html`<ul class="chips warned">${badges}${policies.length > SOME && html`<li>and ${numberText(policies.length - SOME)} more</li>`}</ul>
-      ${table({ columns, rows, cells: workloadCells, isFull: audited.isFull })}`,
+      ${workloadTable(audited, 'warned')}`,
   )
 }
 
-function workloadCells(row: AuditedWorkload): Markup {
-  const { workload, reviews, time, last, message, images, imageCount } = row
+function workloadTable(workloads: Rows<FaultedWorkload>, tone: 'denied' | 'warned'): Markup {
+  return table({
+    columns: ['Workload', 'Reviews', 'Last seen'],
+    rows: [...workloads.named.values()].sort((a, b) => b.reviews - a.reviews || b.time - a.time),
+    cells: (row) => html`${workloadCell(row)}
+      ${figure('Reviews', numberText(row.reviews), tone)}${figure('Last seen', timeText(row.time))}`,
+    isFull: workloads.isFull,
+  })
+}
+
+function workloadCell({ workload, last, message, images, imageCount }: FaultedWorkload): Markup {
   const { policy = '', status, operation, action, mode } = last
   const by = mode === 'audit' ? 'audit mode' : action === 'warn' ? 'Warn' : 'Audit'
-  const more = imageCount > images.length && ` and ${numberText(imageCount - images.length)} more`
+  const imageLines = images.map(
+    ({ image, reasons }) => html`<p><code class="muted">${shown(image)}</code></p>
+      ${reasons.map((reason) => html`<p class="reason muted">${reason}</p>`)}`,
+  )
   return html`<th scope="row">
-      <b>${shown(workload)}</b> <span class="badge warned">${by}</span>
+      <b>${shown(workload)}</b> ${action !== 'deny' && html`<span class="badge warned">${by}</span>`}
       ${status === 'error' && html`<span class="badge undecided">error</span>`}
       ${operation === 'UPDATE' && html`<span class="badge skipped">update</span>`}
       <p>${shown(policy)}${message !== '' && `: ${message}`}</p>
-      <code class="muted">${images.map(shown).join(', ')}${more}</code>
-    </th>
-    ${figure('Reviews', numberText(reviews), 'warned')}${figure('Last seen', timeText(time))}`
+      ${imageLines}
+      ${imageCount > images.length && html`<p class="muted">and ${counted(imageCount - images.length, 'more image')}</p>`}
+    </th>`
 }
 
 export function registriesView({ registries: { called, verified } }: Tally): Markup {

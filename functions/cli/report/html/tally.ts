@@ -1,7 +1,10 @@
+import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import { MAX_TALLIED_NAMES, REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import { isRecord } from '#shared/policy/document/shape.ts'
-import type { PolicyEvent } from '#shared/report/event.ts'
+import type { EventImage, PolicyEvent } from '#shared/report/event.ts'
 import { type FoldOptions, isWanted, resourceName } from '../fold.ts'
+import { reasonsAbout } from '../reasons.ts'
+import { imagesAtFault } from './blame.ts'
 import {
   noCounts,
   type OutcomeCounts,
@@ -15,8 +18,8 @@ import { shown } from './parts.ts'
 import { RegistryTimes } from './registries.ts'
 import { Timeline } from './timeline.ts'
 
-/** A workload that a policy found fault with and did not deny. */
-export interface AuditedWorkload {
+/** A workload that a policy found fault with. */
+export interface FaultedWorkload {
   workload: string
   reviews: number
   /** Epoch milliseconds of `last`. */
@@ -24,12 +27,12 @@ export interface AuditedWorkload {
   last: Pick<PolicyEvent, 'policy' | 'status' | 'operation' | 'action' | 'mode'>
   /** As the page shows it: whole messages of so many workloads would not fit into memory. */
   message: string
-  /** The first few of `imageCount`. */
-  images: string[]
+  /** The first few of the `imageCount` images at fault, each with its first few reasons. */
+  images: { image: string; reasons: string[] }[]
   imageCount: number
 }
 
-/** Images that are named for one workload. */
+/** Images that are named for one workload, and reasons for one image. */
 const FEW = 3
 
 /** How a review is counted so far. Its events come one by one, and a later one may be worse. */
@@ -38,6 +41,8 @@ interface CountedReview {
   outcome: ReviewOutcome
   /** The rows that count it. */
   rows: OutcomeCounts[]
+  /** The rows of its images, which have outcomes of their own. */
+  images: { counts: OutcomeCounts; outcome: ReviewOutcome }[]
   time: number
   wouldDeny: boolean
 }
@@ -49,7 +54,8 @@ export class Tally {
   readonly policies = new Rows<OutcomeCounts>()
   readonly clusters = new Rows<OutcomeCounts>()
   readonly images = new Rows<OutcomeCounts>()
-  readonly audited = new Rows<AuditedWorkload>()
+  readonly denied = new Rows<FaultedWorkload>()
+  readonly audited = new Rows<FaultedWorkload>()
   /** Admitted reviews that `Deny` would have refused, in all and by policy. */
   wouldDeny = 0
   readonly wouldDenyBy = new Rows<{ reviews: number }>()
@@ -83,12 +89,15 @@ export class Tally {
     this.#worsen(review, outcome)
     const policy = this.policies.at(event.policy ?? NO_POLICY, noCounts)
     if (policy) policy[outcome]++
-    for (const { image } of event.images) {
-      // Images that pass must not use up the room of those that do not.
-      const room = review.outcome === 'admitted' ? MAX_TALLIED_NAMES / 2 : MAX_TALLIED_NAMES
-      countIn(this.images.at(shortImage(image), noCounts, room), review)
+    const atFault = outcome === 'admitted' ? [] : imagesAtFault(event)
+    for (const each of event.images) {
+      this.#countImage(each.image, atFault.includes(each) ? outcome : 'admitted', review)
     }
-    if (isAudited(event)) this.#audit(event, review, time)
+    if (outcome === 'denied' || outcome === 'undecided') countWorkload(this.denied, event, atFault)
+    if (isAudited(event)) {
+      this.#audit(event, review)
+      countWorkload(this.audited, event, atFault)
+    }
   }
 
   addDecision(record: Readonly<Record<string, unknown>>): void {
@@ -110,6 +119,7 @@ export class Tally {
       policies: [],
       outcome: 'admitted',
       rows: [],
+      images: [],
       time,
       wouldDeny: false,
     }
@@ -130,40 +140,54 @@ export class Tally {
     review.outcome = worse
   }
 
-  #audit(event: PolicyEvent, review: CountedReview, time: number): void {
+  /** Counts an image once for a review, with the worst that any policy made of it. */
+  #countImage(image: string, outcome: ReviewOutcome, review: CountedReview): void {
+    // Images that pass must not use up the room of those that do not.
+    const room = outcome === 'admitted' ? MAX_TALLIED_NAMES / 2 : MAX_TALLIED_NAMES
+    const counts = this.images.at(shortImage(image), noCounts, room)
+    if (counts === undefined) return
+    const known = review.images.find((each) => each.counts === counts)
+    if (known === undefined) {
+      review.images.push({ counts, outcome })
+      counts[outcome]++
+      return
+    }
+    counts[known.outcome]--
+    known.outcome = worseOf(known.outcome, outcome)
+    counts[known.outcome]++
+  }
+
+  #audit({ policy = NO_POLICY }: PolicyEvent, review: CountedReview): void {
     if (!review.wouldDeny) this.wouldDeny++
     review.wouldDeny = true
-    const {
-      cluster,
-      resource,
-      policy = NO_POLICY,
-      status,
-      operation,
-      message = '',
-      action,
-      mode,
-    } = event
     const byPolicy = this.wouldDenyBy.at(policy, () => ({ reviews: 0 }))
     if (byPolicy) byPolicy.reviews++
-    // The Pods of one controller are one workload.
-    const name = resource.generateName ? `${resource.generateName}*` : resourceName(event)
-    const workload = [cluster, resource.namespace, resource.kind, name].filter(Boolean).join('/')
-    const latest = {
-      time,
-      last: { policy, status, operation, action, mode },
-      message: shown(message),
-      images: event.images.slice(0, FEW).map(({ image }) => shortImage(image)),
-      imageCount: event.images.length,
-    }
-    const row = this.audited.at(`${policy} ${workload}`, () => ({
-      workload,
-      reviews: 0,
-      ...latest,
-    }))
-    if (row === undefined) return
-    row.reviews++
-    if (time > row.time) Object.assign(row, latest)
   }
+}
+
+function countWorkload(
+  rows: Rows<FaultedWorkload>,
+  event: PolicyEvent,
+  atFault: readonly EventImage[],
+): void {
+  const { cluster, resource, policy = NO_POLICY, status, operation, action, mode } = event
+  // The Pods of one controller are one workload.
+  const name = resource.generateName ? `${resource.generateName}*` : resourceName(event)
+  const workload = [cluster, resource.namespace, resource.kind, name].filter(Boolean).join('/')
+  const latest = {
+    time: Date.parse(event.time),
+    last: { policy, status, operation, action, mode },
+    message: shown(withoutDigests(event.message ?? '')),
+    images: atFault.slice(0, FEW).map(({ image }) => ({
+      image: shortImage(image),
+      reasons: reasonsAbout(event, image).slice(0, FEW).map(shown),
+    })),
+    imageCount: atFault.length,
+  }
+  const row = rows.at(`${policy} ${workload}`, () => ({ workload, reviews: 0, ...latest }))
+  if (row === undefined) return
+  row.reviews++
+  if (latest.time > row.time) Object.assign(row, latest)
 }
 
 const NO_POLICY = '(before any policy)'
@@ -174,7 +198,7 @@ function isAudited({ verdict, status, action }: PolicyEvent): boolean {
 }
 
 function countIn(counts: OutcomeCounts | undefined, review: CountedReview): void {
-  if (counts === undefined || review.rows.includes(counts)) return
+  if (counts === undefined) return
   counts[review.outcome]++
   review.rows.push(counts)
 }
