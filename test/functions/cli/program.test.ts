@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { faultList, printError } from '#functions/cli/common/output.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { countersign } from './harness.ts'
+import { countersign, recorder } from './harness.ts'
 
 const COMMANDS = [
   'demo',
@@ -126,10 +126,9 @@ describe('wrong usage', () => {
 
 describe('printError', () => {
   const printed = (thrown: unknown) => {
-    let err = ''
-    const io = { err: (text: string) => (err += text) }
-    const code = printError(io as never, 'countersign build', thrown)
-    return { code, err }
+    const { io, ran } = recorder()
+    const code = printError(io, 'countersign build', thrown)
+    return { code, err: ran.err }
   }
 
   test('is one line and the faults with their places', () => {
