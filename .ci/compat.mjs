@@ -1,10 +1,12 @@
-// Runs the checks of what earlier versions promised, and compares their failures with those that compat-failures.json gives a reason for.
-// Usage: node .ci/compat.mjs SCRIPT
+// Runs the checks of what a release promised, and compares their failures with those that compat-failures/RELEASE.json gives a reason for.
+// Usage: node .ci/compat.mjs RELEASE SCRIPT
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 
-const known = JSON.parse(readFileSync(new URL('compat-failures.json', import.meta.url), 'utf8'))
-const { stdout } = spawnSync(process.execPath, [process.argv[2], '.'], {
+const [release, script] = process.argv.slice(2)
+const list = new URL(`compat-failures/${release}.json`, import.meta.url)
+const known = JSON.parse(readFileSync(list, 'utf8'))
+const { stdout } = spawnSync(process.execPath, [script, '.'], {
   encoding: 'utf8',
   stdio: ['ignore', 'pipe', 'inherit'],
 })
