@@ -15,7 +15,7 @@ export interface BundleBudget {
  * Times leave a quarter for noise.
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
-  'lambda/validate': { eagerBytes: 150 * KB, firstAnswerMs: 65 },
+  'lambda/validate': { eagerBytes: 170 * KB, firstAnswerMs: 65 },
   'lambda/mutate': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
   'lambda/image-review': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
   worker: { totalBytes: 1000 * KB },

@@ -134,7 +134,7 @@ describe('compare', () => {
   test.each<[BundleReport & Timings, string[]]>([
     [fits, []],
     [{ ...fits, loadMs: 999, firstAnswerMs: 65 }, []],
-    [{ ...fits, eagerBytes: 151_000 }, ['151 KB loaded at the start, at most 150 KB']],
+    [{ ...fits, eagerBytes: 171_000 }, ['171 KB loaded at the start, at most 170 KB']],
     [{ ...fits, firstAnswerMs: 65.04 }, ['65.0 ms to the first answer, at most 65 ms']],
     [
       { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, firstAnswerMs: 140 },
