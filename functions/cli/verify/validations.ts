@@ -3,6 +3,7 @@ import type { Inquiry } from '#shared/engine/facts/inquiry.ts'
 import { CallLedger } from '#shared/engine/facts/ledger.ts'
 import { FactSet } from '#shared/outcome/facts.ts'
 import { Dependencies } from '#shared/policy/analysis/dependencies.ts'
+import { findVolumeCoverage, readsOnlyVolumes } from '#shared/policy/analysis/image-volumes.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type RequestView, viewOf } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -23,11 +24,13 @@ export function withImageValidations(
   policy: CompiledPolicy,
   warn: (note: string) => void,
 ): CompiledPolicy[] {
-  // A policy's own extractors take the images from the object.
-  const dependencies = new Dependencies([
-    ...OF_A_REQUEST,
-    ...(policy.images.length > 0 ? ['images'] : []),
-  ])
+  // A policy's own extractors take the images from the object. If they only add its volumes to its
+  // containers, a Pod with the image in a container still decides.
+  const isPodEnough =
+    policy.images.length === 0 ||
+    (policy.images.every(({ expression }) => readsOnlyVolumes(expression.ast)) &&
+      findVolumeCoverage(policy).readsContainers)
+  const dependencies = new Dependencies([...OF_A_REQUEST, ...(isPodEnough ? [] : ['images'])])
   for (const { name, expression } of policy.variables) dependencies.variable(name, expression.ast)
   const validations = policy.validations.filter(({ expression }, index) => {
     const needs = [...dependencies.of(expression.ast)].join(' and ')
@@ -37,7 +40,8 @@ export function withImageValidations(
       )
     return needs === ''
   })
-  const bare = { matchImageReferences: [], images: [], auditAnnotations: [], exceptions: [] }
+  const images = isPodEnough ? policy.images : []
+  const bare = { matchImageReferences: [], images, auditAnnotations: [], exceptions: [] }
   return validations.length === 0 ? [] : [{ ...policy, ...bare, validations }]
 }
 
@@ -66,7 +70,7 @@ export function podWith(image: string): RequestView {
       apiVersion: 'v1',
       kind: 'Pod',
       metadata: {},
-      spec: { containers: [{ name: 'image', image }] },
+      spec: { containers: [{ name: 'image', image }], volumes: [] },
     },
     oldObject: null,
     options: null,

@@ -1,0 +1,93 @@
+import type { Node } from '../../cel/ast.ts'
+import { allChainsOf } from '../../cel/chains.ts'
+import { walk } from '../../cel/tree.ts'
+import type { CompiledPolicy } from '../types.ts'
+
+/**
+ * CEL for the image volumes of a Pod or of a workload's Pod template. It names the three paths in
+ * full, because a policy that reads `object` as a whole is evaluated again on every update. A
+ * template may leave `reference` out.
+ */
+export const IMAGE_VOLUMES = `object.?spec.volumes
+  .or(object.?spec.template.spec.volumes)
+  .or(object.?spec.jobTemplate.spec.template.spec.volumes)
+  .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)`
+
+/** What a policy's validations read, directly or through variables and extractors. */
+export interface VolumeCoverage {
+  /** They read the images of volumes, or test whether a volume is an image. */
+  readsVolumes: boolean
+  readsContainers: boolean
+  /** The names of the extractors that list image volumes, whether read or not. */
+  extractors: readonly string[]
+}
+
+/** Tells from the fields that expressions name whether a policy looks at image volumes. */
+export function findVolumeCoverage(policy: CompiledPolicy): VolumeCoverage {
+  const reached = new Set(policy.validations.map(({ expression }) => expression.ast))
+  const lists = new Set<string | undefined>()
+  for (const ast of reached) {
+    for (const name of membersOf(ast, 'images')) lists.add(name)
+    for (const each of [
+      ...selectNamed(policy.variables, membersOf(ast, 'variables')),
+      ...selectNamed(policy.images, membersOf(ast, 'images')),
+    ]) {
+      reached.add(each.expression.ast)
+    }
+  }
+  const fields = findFields([...reached])
+  return {
+    readsVolumes: namesImageVolumes(fields),
+    readsContainers: lists.has(undefined) || lists.has('containers') || fields.has('containers'),
+    extractors: policy.images
+      .filter(({ expression }) => namesImageVolumes(findFields([expression.ast])))
+      .map(({ name }) => name),
+  }
+}
+
+/** True for an extractor that reads nothing of the object but its volumes. */
+export function readsOnlyVolumes(ast: Node): boolean {
+  const chains = allChainsOf(ast, 'object')
+  return chains.length > 0 && chains.every(({ steps }) => steps.at(-1)?.key === 'volumes')
+}
+
+/** The members of `root` that an expression names. Undefined stands for any member. */
+function membersOf(ast: Node, root: string): (string | undefined)[] {
+  return allChainsOf(ast, root).map(({ steps }) => steps[0]?.key)
+}
+
+function selectNamed<T extends { name: string }>(
+  all: readonly T[],
+  names: readonly (string | undefined)[],
+): T[] {
+  return all.filter(({ name }) => names.includes(name) || names.includes(undefined))
+}
+
+/** Containers have a field `image` too, but nobody tests whether it is there. */
+const HAS_IMAGE = 'has(image)'
+
+function namesImageVolumes(fields: ReadonlySet<string>): boolean {
+  return fields.has('volumes') && (fields.has('reference') || fields.has(HAS_IMAGE))
+}
+
+/** The fields that are selected from anything but `images` and `variables`. */
+function findFields(asts: readonly Node[]): Set<string> {
+  const fields = new Set<string>()
+  const add = (operand: Node | undefined, field: string, isTest: boolean) => {
+    if (operand?.k === 'ident' && /^\.?(images|variables)$/.test(operand.name)) return
+    fields.add(isTest && field === 'image' ? HAS_IMAGE : field)
+  }
+  for (const ast of asts) {
+    walk(ast, (node) => {
+      if (node.k === 'select') add(node.operand, node.field, node.test === true)
+      if (node.k !== 'call' || !SELECTIONS.has(node.fn)) return
+      const [operand, key] = node.args
+      if (key?.k === 'const' && 'string' in key.value) {
+        add(operand, key.value.string, node.fn !== '_[_]')
+      }
+    })
+  }
+  return fields
+}
+
+const SELECTIONS: ReadonlySet<string> = new Set(['_[_]', '_[?_]', '_?._'])
