@@ -1,5 +1,5 @@
-# The shop's own images carry a signature by the shop's key, in the namespaces where the shop runs. About Pods, not about what
-# makes them: see signed-images.yaml.
+# The shop's own images carry a signature by the shop's key, in the namespaces where the shop runs. It covers the same
+# workloads, containers and volumes as signed-images.yaml.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
@@ -14,19 +14,40 @@ spec:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
-        resources: [pods, pods/ephemeralcontainers]
+        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [daemonsets, deployments, replicasets, statefulsets]
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, jobs]
     namespaceSelector:
       matchExpressions:
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [kube-system, kube-public, kube-node-lease]
   matchConditions:
-    # Updates that leave the spec alone run nothing new: labels, finalizers and the end of a Pod need no verification.
+    # An update that leaves the Pod's spec or template alone runs nothing new. Under Deny the API server tests this itself, so
+    # scaling and removing a finalizer also work while the functions are down. On creation, Kyverno has an empty
+    # oldObject in place of null.
     - name: something-new-runs
-      expression: oldObject == null || object.spec != oldObject.spec
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   # A "*" crosses slashes. Images from elsewhere are not looked at by this policy.
   matchImageReferences:
     - glob: registry.example.com/shop/*
+  # Containers, init containers and ephemeral containers are found without help; image volumes are not.
+  images:
+    - name: volumes
+      expression: >-
+        object.?spec.volumes
+          .or(object.?spec.template.spec.volumes)
+          .or(object.?spec.jobTemplate.spec.template.spec.volumes)
+          .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)
   attestors:
     - name: shop
       cosign:
@@ -41,8 +62,9 @@ spec:
           # Signatures are checked against the key alone; nothing is looked up in a transparency log.
           insecureIgnoreTlog: true
   variables:
+    # images has a list for each kind of container, and one for the volumes.
     - name: images
-      expression: images.containers + images.initContainers + images.ephemeralContainers
+      expression: images.map(name, images[name]).flatten()
     - name: unsigned
       expression: >-
         variables.images.filter(image, verifyImageSignatures(image, [attestors.shop]) == 0)

@@ -4,9 +4,8 @@ export const POLICY_FILE = 'infra/policies/signed-images.yaml'
 /**
  * A copy of the shipped policy, so that the demo still works after users edit or delete the file.
  */
-export const POLICY_TEXT = `# Every image of a Pod carries a signature by the release key; whatever does not stays out. It is about Pods, whoever makes them:
-# a Deployment of other images gets in, and its Pods do not. A policy whose only resource is pods would stand for the controllers
-# of Pods as well (autogen); this one names ephemeral containers too, so nothing is generated from it.
+export const POLICY_TEXT = `# Every image of a Pod or workload, in a container or a volume, is signed by the release key. The workloads are listed because
+# Kyverno's autogen does not apply to a policy that also names pods/ephemeralcontainers.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
@@ -19,19 +18,36 @@ spec:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
-        # Ephemeral containers are added through a subresource of their own.
-        resources: [pods, pods/ephemeralcontainers]
+        # kubectl debug adds its container through pods/ephemeralcontainers.
+        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [daemonsets, deployments, replicasets, statefulsets]
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, jobs]
   matchConditions:
-    # Updates that leave the spec alone run nothing new: labels, finalizers and the end of a Pod need no verification.
+    # An update that leaves the Pod's spec or template alone runs nothing new. Under Deny the API server tests this itself, so
+    # scaling and removing a finalizer also work while the functions are down. On creation, Kyverno has an empty
+    # oldObject in place of null.
     - name: something-new-runs
-      expression: oldObject == null || object.spec != oldObject.spec
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   # Images this policy is about. Others are not looked at, so start with everything.
   matchImageReferences:
     - glob: "*"
-  # Containers are found without help. Volumes made of images are not: these have to be pinned by whoever writes the Pod.
+  # Containers, init containers and ephemeral containers are found without help; image volumes are not.
   images:
     - name: volumes
-      expression: object.spec.?volumes.orValue([]).filter(v, has(v.image)).map(v, v.image.reference)
+      expression: >-
+        object.?spec.volumes
+          .or(object.?spec.template.spec.volumes)
+          .or(object.?spec.jobTemplate.spec.template.spec.volumes)
+          .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)
   attestors:
     - name: release
       cosign:
@@ -41,9 +57,10 @@ spec:
           # Signatures are checked against the key alone; nothing is looked up in a transparency log.
           insecureIgnoreTlog: true
   variables:
+    # images has a list for each kind of container, and one for the volumes.
     - name: unsigned
       expression: >-
-        (images.containers + images.initContainers + images.ephemeralContainers + images.volumes)
+        images.map(name, images[name]).flatten()
           .filter(image, verifyImageSignatures(image, [attestors.release]) == 0)
   validations:
     - expression: variables.unsigned.size() == 0

@@ -110,7 +110,7 @@ function stepInto(folder: string): NextStep[] {
 
 const AUDIT_NOTE = [
   'The policy only audits: nothing is denied before its validationActions say Deny.',
-  'While the functions are down its webhooks block Pods all the same, unless `webhooks --force-ignore` wrote them.',
+  'While the functions are down its webhooks block Pods and workloads all the same, unless `webhooks --force-ignore` wrote them.',
   '',
 ]
 

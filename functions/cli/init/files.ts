@@ -1,3 +1,5 @@
+import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+
 /** The values substituted into the templates of a new project. */
 export interface Project {
   cluster: string
@@ -69,8 +71,8 @@ export function policyText({
           .split('\n')
           .map((line) => `            ${line}`)
           .join('\n')}`
-  return `# Every image of a Pod carries a signature by this project's key. To begin with that is only found out: results are in audit
-# annotations, the log and \`countersign report\`. With [Deny] in place of [Audit], whatever is not signed stays out.
+  return `# Every image of a Pod or workload, in a container or a volume, is signed by this project's key. With [Audit], failures only show
+# in audit annotations, the log and \`countersign report\`. With [Deny] in its place, whatever is not signed stays out.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
@@ -83,15 +85,33 @@ spec:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
-        # Ephemeral containers are added through a subresource of their own.
-        resources: [pods, pods/ephemeralcontainers]
+        # kubectl debug adds its container through pods/ephemeralcontainers.
+        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [daemonsets, deployments, replicasets, statefulsets]
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, jobs]
   matchConditions:
-    # Updates that leave the spec alone run nothing new.
+    # An update that leaves the Pod's spec or template alone runs nothing new. Under Deny the API server tests this itself, so
+    # scaling and removing a finalizer also work while the functions are down. On creation, Kyverno has an empty
+    # oldObject in place of null.
     - name: something-new-runs
-      expression: oldObject == null || object.spec != oldObject.spec
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   # Narrow this to your own registry: ghcr.io/your-org/*
   matchImageReferences:
     - glob: "*"
+  # Containers, init containers and ephemeral containers are found without help; image volumes are not.
+  images:
+    - name: volumes
+      expression: >-
+${IMAGE_VOLUMES.replaceAll(/^/gm, '        ')}
   attestors:
     - name: project
       cosign:
@@ -101,9 +121,10 @@ ${key}
           # Signatures are checked against the key alone; nothing is looked up in a transparency log.
           insecureIgnoreTlog: true
   variables:
+    # images has a list for each kind of container, and one for the volumes.
     - name: unsigned
       expression: >-
-        (images.containers + images.initContainers + images.ephemeralContainers)
+        images.map(name, images[name]).flatten()
           .filter(image, verifyImageSignatures(image, [attestors.project]) == 0)
   validations:
     - expression: variables.unsigned.size() == 0
@@ -132,7 +153,7 @@ export function guideText(project: Project): string {
 4. Build the functions: \`countersign build --config countersign.yaml --out dist\`. Deploy them (\`countersign init --target\` writes the templates for that), and set \`endpoint\` to where they are.
 5. Put the token of the cluster, which was printed once, into \`${project.cluster}.token\`, which git ignores, or give \`--token-file -\` and type it. See what a cluster will meet: \`countersign doctor --config countersign.yaml --cluster ${project.cluster} --token-file ${project.cluster}.token\`
 6. Register the webhooks: \`countersign webhooks --config countersign.yaml --cluster ${project.cluster} --token-file ${project.cluster}.token | kubectl apply -f -\`
-7. When \`countersign report\` shows nothing that should be let in, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`, build and deploy.
+7. When \`countersign report\` shows nothing that should be let in, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`, build and deploy. Then repeat step 6, so that the API server stops calling for updates that run nothing new.
 
 The token of a cluster is in its webhook URLs: keep it in a secret store. Was it lost? \`countersign tokens rotate --config countersign.yaml --cluster ${project.cluster}\` makes another one.
 `
