@@ -1,4 +1,5 @@
 import type { Config } from '#functions/deployment/config.ts'
+import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
 import { resolveFrom } from '#functions/disk/resolve.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -26,6 +27,11 @@ export function policyOptionsOf(config: Config, trust: TrustStore, now: number):
     ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
+    isForImageReviews: (key) =>
+      config.clusters.some(
+        (cluster) =>
+          cluster.imageReview && (reviewedCluster(cluster).policies?.includes(key) ?? true),
+      ),
     now,
   }
 }

@@ -15,7 +15,9 @@ import { type AttestorContext, attestorsOf, policyHash } from './attestors.ts'
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions, type ExpressionOptions } from './expressions.ts'
+import { addMigrationNotes } from './migration-notes.ts'
 import { addAttestationNotes, addAutogenNotes, addNotes, addWholeObjectNotes } from './notes.ts'
+import { addVolumeNotes } from './volume-notes.ts'
 
 /** Kyverno's message, which names its own flag, followed by the equivalent config setting. */
 const NO_HTTP = new Map([
@@ -61,6 +63,8 @@ export async function compilePolicy(
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'))
   addNotes(spec, variants.length > 0, specPath, notes)
+  addVolumeNotes(policy, options, specPath, notes)
+  addMigrationNotes(policy, specPath, notes)
   addAutogenNotes(spec, variants.length > 0, specPath, notes)
   if (variants.length > 0) {
     const written = expressionsOf(own(value, 'spec'), specPath).flatMap(({ path: at }) => {

@@ -51,6 +51,8 @@ export interface LoadOptions {
    * must name their namespace.
    */
   defaultNamespace?: string
+  /** Whether a cluster uses the policy with this key for image reviews. Only warnings depend on it. */
+  isForImageReviews?: (key: string) => boolean
   /** Accepts policies with evaluation mode JSON. They apply to files and cannot be deployed. */
   jsonMode?: boolean
   /**

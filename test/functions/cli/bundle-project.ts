@@ -14,7 +14,7 @@ export interface Written {
 /** A project whose bundles are signed with the key of a file. */
 export async function writeProject(
   folder: string,
-  { bundle = {}, members = {}, policies = [forbids('latest')] }: Written = {},
+  { bundle = {}, members = {}, policies = [withoutWarnings()] }: Written = {},
 ) {
   const at = (name: string) => path.join(folder, name)
   const url = 'https://policies.example.com/prod.json'
@@ -32,4 +32,13 @@ export async function writeProject(
   await writeFile(at('policies.pub'), KEY.pem)
   const pem = KEY.privateKey.export({ type: 'pkcs8', format: 'pem' })
   await writeFile(at('policies.key'), pem)
+}
+
+/** A policy against `latest` that also forbids image volumes, so that loading it prints nothing. */
+function withoutWarnings() {
+  const policy = forbids('latest')
+  policy.spec.validations.push({
+    expression: 'object.spec.?volumes.orValue([]).all(v, !has(v.image))',
+  })
+  return policy
 }

@@ -30,7 +30,7 @@ spec:
 ${
   changes.spec ??
   `  validations:
-    - expression: images.containers.size() > 0`
+    - expression: images.initContainers.size() > 0`
 }
 `
 

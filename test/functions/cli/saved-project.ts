@@ -24,6 +24,7 @@ spec:
     - message: no image
       expression: >-
         images.containers.size() > 0
+    - expression: object.spec.?volumes.orValue([]).all(v, !has(v.image))
 `
 
 export const SECOND = POLICY.replace('name: ours', 'name: second')
