@@ -1,4 +1,6 @@
+import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { UNFINISHED_MIGRATION } from '#shared/policy/compile/migration-notes.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { contradiction } from '#shared/policy/document/unmatchable.ts'
 import { kubernetesYaml } from '../common/kubernetes-yaml.ts'
@@ -7,7 +9,7 @@ import { indented, not, quoted } from './expression.ts'
 import type { MigrationNote } from './notes.ts'
 import { type MigratedAttestor, type PolicyPlan, unmet } from './plan.ts'
 import { given } from './signers.ts'
-import { POD_OF_OBJECT, resourceRules } from './workloads.ts'
+import { resourceRules } from './workloads.ts'
 
 /** A policy that loads. */
 export interface WrittenPolicy {
@@ -66,7 +68,7 @@ function documentOf(plan: PolicyPlan, writer: DemandWriter): object {
   const failing = checks.map((_, index) => `failing${checks.length > 1 ? index + 1 : ''}`)
   const isClosed = plan.origin.notes.some(({ level }) => level === 'closed')
   const validations = checks.map(({ cel, message }, index) => {
-    const text = isClosed && cel === 'false' ? UNFINISHED : message
+    const text = isClosed && cel === 'false' ? UNFINISHED_MIGRATION : message
     return {
       expression: `variables.${failing[index]}.size() == 0`,
       messageExpression: `${quoted(`${text}: `)} + variables.${failing[index]}.join(', ')`,
@@ -95,7 +97,7 @@ function documentOf(plan: PolicyPlan, writer: DemandWriter): object {
       }),
       matchConditions: filled(conditions.map(([name, { cel }]) => ({ name, expression: cel }))),
       matchImageReferences: plan.references,
-      images: plan.hasVolumes && [{ name: 'volumes', expression: VOLUMES }],
+      images: plan.hasVolumes && [{ name: 'volumes', expression: IMAGE_VOLUMES }],
       credentials: plan.credentials,
       validationConfigurations: plan.digests,
       attestors: writer.attestors.map(({ name, planned }) => ({ name, ...planned.fields })),
@@ -105,10 +107,6 @@ function documentOf(plan: PolicyPlan, writer: DemandWriter): object {
     }),
   }
 }
-
-const UNFINISHED = 'denied until the migration of this policy is finished, as its comments say'
-
-const VOLUMES = `${POD_OF_OBJECT}\n  .spec.?volumes.orValue([]).filter(v, has(v.image)).map(v, v.image.reference)`
 
 function filtered(list: string, condition: string): string {
   return condition === 'true' ? list : `${list}.filter(ref,\n${indented(condition)})`

@@ -79,6 +79,22 @@ function isTranslatable(rule: KyvernoRule, at: Origin): boolean {
   return at.notes.length === before
 }
 
+/** The newest 1.x release whose source is known. Up to it, `verifyImages` ignores image volumes. */
+const LAST_MINOR_WITHOUT_VOLUMES = 19
+
+/** A later release may verify image volumes, and leaving them out would then admit more. */
+function volumesOf(
+  { kyvernoVersion }: MigrationSettings,
+  at: Origin,
+): Pick<PolicyPlan, 'hasVolumes'> {
+  if ((kyvernoVersion?.minor ?? 0) <= LAST_MINOR_WITHOUT_VOLUMES) return {}
+  at.tell(
+    'note',
+    `image volumes are checked too, since releases after 1.${LAST_MINOR_WITHOUT_VOLUMES} may check them`,
+  )
+  return { hasVolumes: true }
+}
+
 function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Origin): PolicyPlan[] {
   const { spec, settings, namespace } = parent
   const { webhookConfiguration: webhook = {} } = spec
@@ -120,6 +136,7 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
       kinds,
       ...(namespaceSelector && { namespaceSelector }),
       ...imagePartOf(verification, variables, settings, origin),
+      ...volumesOf(settings, origin),
     }
     const enforced = enforcedTerm(rule, spec, settings.kyvernoVersion, at)
     const base = hasSeveral ? `${name}-${index + 1}` : name
