@@ -58,7 +58,7 @@ function assembly(config: Config, platform: Platform, flows: Flows, live: LiveLo
   const keyRing = keyRingFrom(config, platform, kms)
   const events = lazyEvents(config, platform)
   const metrics = platform.metrics === true && config.metrics !== false
-  const inFlight = new InFlightReviews()
+  const inFlight = new InFlightReviews(now, platform.maxReviewMemoryBytes)
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
   const loaded = new WeakMap<Config['kms'], Live>()
   let context: ContextPorts | undefined

@@ -7,7 +7,6 @@ import {
 import type { Phase } from '#shared/admission/response.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { pinScopeOf } from '#shared/engine/types.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { DEADLINE_RESERVE_MS } from '#shared/limits/review.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
 import { createAuthenticator } from './auth.ts'
@@ -15,7 +14,7 @@ import { readBody } from './body.ts'
 import { type Deadline, type Schedule, schedule, startDeadline, timeLeftMs } from './deadline.ts'
 import type { EmitEvents } from './events/types.ts'
 import { type App, faultReply, type Incoming, type Reply, textReply } from './exchange.ts'
-import { InFlightReviews } from './in-flight.ts'
+import { InFlightReviews, type ReviewSlot } from './in-flight.ts'
 import { decisionRecord, traceId } from './log.ts'
 import { embeddedMetrics } from './metrics.ts'
 import { namedPolicies } from './named-policies.ts'
@@ -119,7 +118,7 @@ class ReviewHandler {
 
   constructor(options: AppOptions) {
     this.#options = options
-    this.#inFlight = options.inFlight ?? new InFlightReviews()
+    this.#inFlight = options.inFlight ?? new InFlightReviews(options.now)
     this.#authenticate = createAuthenticator(
       options.deployment.config.clusters,
       options.now,
@@ -163,15 +162,14 @@ class ReviewHandler {
     })
     const deadline = startDeadline(timeoutMs, this.#options.schedule ?? schedule)
     const endsAt = now() + timeoutMs + DEADLINE_RESERVE_MS
-    const release = this.#inFlight.enter(access.cluster, now(), endsAt)
+    const slot = this.#inFlight.enter(access.cluster, endsAt)
     try {
-      const refused = release === undefined ? tooMany(access.cluster) : incoming.refused
       const { call, answer } = await this.#answerCall(
         incoming,
         found,
         access.cluster,
         deadline,
-        refused,
+        slot,
       )
       const trace = traceId(incoming.header('traceparent'))
       const timing: CallTiming = { started, ended: now(), timeoutMs, trace }
@@ -182,7 +180,7 @@ class ReviewHandler {
         ? { status, headers: JSON_HEADERS, body: text }
         : textReply(status, text)
     } finally {
-      release?.()
+      slot.release()
       deadline.stop()
     }
   }
@@ -225,16 +223,16 @@ class ReviewHandler {
     { route, path }: Found<Route>,
     cluster: ClusterConfig,
     deadline: Deadline,
-    refused: AdmissionError | undefined,
+    slot: ReviewSlot,
   ): Promise<{ call: AnsweredCall; answer: ReviewAnswer }> {
     const { maxBodyBytes } = this.#options
     const most = Math.min(maxBodyBytes, cluster.limits?.bodyBytes ?? maxBodyBytes)
     const every = {
       cluster: cluster.name,
       ...(cluster.mode && { mode: cluster.mode }),
-      body: await readBody(incoming, most, deadline.signal),
+      body: await readBody(incoming, most, deadline.signal, slot),
       deadline,
-      refused,
+      refused: slot.refused ?? incoming.refused,
     }
     if (route.phase === 'image-review') {
       const reviews = await route.load()
@@ -262,12 +260,4 @@ class ReviewHandler {
     this.#policies.set(cluster, known)
     return known
   }
-}
-
-/** The error for a review over the concurrency limit. Validate denies it; mutate sends no patch. */
-function tooMany({ name }: ClusterConfig): AdmissionError {
-  return new AdmissionError(
-    'TOO_MANY_REVIEWS',
-    `cluster ${name} has as many reviews under way as limits.concurrentReviews allows; try again`,
-  )
 }

@@ -1,6 +1,9 @@
 import { type Bytes, concat, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { REVIEW_COST_BYTES } from '#shared/limits/review.ts'
 import type { BodySource, Incoming } from './exchange.ts'
+import { bodyTooLate, type ReviewMemory } from './in-flight.ts'
+import { estimateMemory } from './review-cost.ts'
 
 /** A request body's text, or the error and whatever was read of its beginning. */
 export type Body =
@@ -14,12 +17,16 @@ const DRAIN_FACTOR = 4
 /** Enough of a body to contain the uid. */
 const HEAD_BYTES = 1024
 
-/** The text of a request's JSON body, read in bounded memory. Ends with `DEADLINE_EXCEEDED` when the signal fires first. */
-export function readBody(
+/**
+ * The text of a request's JSON body, for which `memory` then holds what parsing it will take. Ends
+ * with `DEADLINE_EXCEEDED` when the signal fires first. A compressed body is never unpacked.
+ */
+export async function readBody(
   incoming: Pick<Incoming, 'header' | 'body'>,
   maxBytes: number,
   signal: AbortSignal,
-): Body | Promise<Body> {
+  memory: ReviewMemory,
+): Promise<Body> {
   const type = incoming.header('content-type') ?? ''
   if (!/^application\/json *(;|$)/i.test(type)) {
     const message = `Content-Type must be application/json, is ${JSON.stringify(type.slice(0, 100))}`
@@ -27,7 +34,15 @@ export function readBody(
     return { status: 'refused', error, head: '' }
   }
   const { body } = incoming
-  return typeof body === 'function' ? collect(body, maxBytes, signal) : checkBody(body, maxBytes)
+  const read =
+    typeof body === 'function'
+      ? await collect(body, maxBytes, signal, memory)
+      : checkBody(body, maxBytes)
+  if (read.status === 'refused') return read
+  const error = memory.hold(estimateMemory(read.text))
+  return error === undefined
+    ? read
+    : { status: 'refused', error, head: read.text.slice(0, HEAD_BYTES) }
 }
 
 /** Checks the size of a buffered body and decodes it. */
@@ -40,26 +55,60 @@ function checkBody(body: string | Bytes, maxBytes: number): Body {
   return fits ? { status: 'text', text: body } : tooLarge(body.slice(0, HEAD_BYTES), maxBytes)
 }
 
-async function collect(source: BodySource, maxBytes: number, signal: AbortSignal): Promise<Body> {
-  const chunks: Uint8Array[] = []
+/** Holds memory for the bytes that have come, so a sender gains nothing by announcing more. */
+async function collect(
+  source: BodySource,
+  maxBytes: number,
+  signal: AbortSignal,
+  memory: ReviewMemory,
+): Promise<Body> {
+  let chunks: Uint8Array[] = []
+  let head: Uint8Array = new Uint8Array()
   let length = 0
+  let refusal: AdmissionError | undefined
+  const drop = (error: AdmissionError | undefined) => {
+    refusal = error
+    chunks = []
+    memory.hold(0)
+  }
+  const refused = (error: AdmissionError): Body => ({
+    status: 'refused',
+    error,
+    head: headOf(head),
+  })
   try {
     await source((chunk) => {
-      if (length < maxBytes) chunks.push(chunk.subarray(0, maxBytes - length))
+      if (length < HEAD_BYTES) head = concat(head, chunk.subarray(0, HEAD_BYTES - length))
       length += chunk.length
+      if (length > maxBytes) drop(undefined)
+      else if (refusal === undefined) {
+        chunks.push(chunk)
+        const error = memory.hold(length + chunks.length * REVIEW_COST_BYTES.chunk, drop)
+        if (error !== undefined) drop(error)
+      }
       return length <= maxBytes * DRAIN_FACTOR
     }, signal)
   } catch (cause) {
-    const error = new AdmissionError('REVIEW_INVALID', 'the body ended before it was complete', {
-      cause,
-    })
-    return { status: 'refused', error, head: headOf(concat(...chunks)) }
+    return refused(
+      new AdmissionError('REVIEW_INVALID', 'the body ended before it was complete', { cause }),
+    )
   }
-  const bytes = (chunks.length === 1 ? chunks[0] : undefined) ?? concat(...chunks)
-  if (length > maxBytes) return tooLarge(bytes, maxBytes)
-  if (!signal.aborted) return decode(bytes)
-  const error = new AdmissionError('DEADLINE_EXCEEDED', 'the body did not arrive in time')
-  return { status: 'refused', error, head: headOf(bytes) }
+  if (length > maxBytes) return tooLarge(head, maxBytes)
+  if (refusal !== undefined) return refused(refusal)
+  if (signal.aborted) return refused(bodyTooLate())
+  return decode(joined(chunks, length))
+}
+
+/** Unlike `concat`, this takes more chunks than a call can have arguments. */
+function joined(chunks: readonly Uint8Array[], length: number): Uint8Array {
+  if (chunks.length === 1 && chunks[0] !== undefined) return chunks[0]
+  const bytes = new Uint8Array(length)
+  let at = 0
+  for (const chunk of chunks) {
+    bytes.set(chunk, at)
+    at += chunk.length
+  }
+  return bytes
 }
 
 function decode(bytes: Uint8Array): Body {

@@ -47,7 +47,7 @@ export interface ReviewCall extends Call, Pick<EngineCall, 'scope' | 'policies'>
 /** The response, plus details of the call for the log. */
 export interface ReviewAnswer {
   /** 200 for every review that is answered, allowed or denied: the API server reads no other. */
-  httpStatus: 200 | 400 | 413 | 415
+  httpStatus: 200 | 400 | 413 | 415 | 429
   /** An AdmissionReview or an ImageReview, or plain text when not even a uid could be read. */
   text: string
   request?: AdmissionRequest
@@ -57,14 +57,17 @@ export interface ReviewAnswer {
 
 /**
  * Answers one AdmissionReview. Never throws. A malformed review is denied if its uid can be found,
- * and otherwise gets a plain-text 400, 413 or 415. An error outside any policy denies in the
+ * and otherwise gets a plain-text 400, 413, 415 or 429. An error outside any policy denies in the
  * validate phase, and leaves the object unchanged in the mutate phase.
  */
 export async function answerReview(flow: Flow, call: ReviewCall): Promise<ReviewAnswer> {
   const read = readReview(call.body)
   if (read.status === 'refused') {
     const { uid, error } = read
-    if (uid !== undefined) return reviewAnswer(uid, errorDecision(error), call, { error })
+    // A review that finds no room is not malformed, and is answered like one past the concurrency limit.
+    const isPassed = call.phase === 'mutate' && error.code === 'TOO_MANY_REVIEWS'
+    const decision = isPassed ? unchanged(error) : errorDecision(error)
+    if (uid !== undefined) return reviewAnswer(uid, decision, call, { error })
     return { httpStatus: TEXT_STATUS[error.code] ?? 400, text: `${error.message}\n`, error }
   }
   const { request } = read
@@ -73,7 +76,8 @@ export async function answerReview(flow: Flow, call: ReviewCall): Promise<Review
   return reviewAnswer(request.uid, checked, call, { request, ...(error && { error }) })
 }
 
-const TEXT_STATUS: Partial<Record<ErrorCode, 413 | 415>> = {
+const TEXT_STATUS: Partial<Record<ErrorCode, 413 | 415 | 429>> = {
+  TOO_MANY_REVIEWS: 429,
   REQUEST_TOO_LARGE: 413,
   CONTENT_TYPE_UNSUPPORTED: 415,
 }

@@ -8,7 +8,7 @@ import { type TlsClientAuth, verifiedCertificate } from '#functions/platform/cer
 import { portableHash } from '#functions/platform/hash-portable.ts'
 import type { EnvVars } from '#functions/platform/ports.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
-import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { MAX_BODY_BYTES, MAX_WORKER_REVIEW_MEMORY_BYTES } from '#shared/limits/review.ts'
 import { answerRequest } from './web.ts'
 
 const deployment = parseDeployment(text)
@@ -32,6 +32,7 @@ export default {
         log,
         hash: portableHash,
         maxBodyBytes: MAX_BODY_BYTES,
+        maxReviewMemoryBytes: MAX_WORKER_REVIEW_MEMORY_BYTES,
         maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
       },
       ALL_FLOWS,

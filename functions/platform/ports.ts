@@ -25,6 +25,8 @@ export interface Platform {
   hash: HashPort
   /** Largest body that can be read here, bytes. */
   maxBodyBytes: number
+  /** Memory for reviews under way, bytes; `MAX_REVIEW_MEMORY_BYTES` when absent. */
+  maxReviewMemoryBytes?: number
   /** Bytes of attestations that one review may download; `MAX_ATTESTATION_BYTES` when absent. */
   maxAttestationBytes?: number
   /** Epoch milliseconds; the system clock when absent. */

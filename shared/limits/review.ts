@@ -12,6 +12,50 @@ export const MIN_CLUSTER_BODY_BYTES = 64 * KIB
 /** Most reviews of one cluster at once that its limit may allow in one isolate: memory is shared with every other cluster. */
 export const MAX_CONCURRENT_REVIEWS = 1000
 
+/**
+ * Memory for the reviews that one instance has under way, bytes, unless its platform says otherwise:
+ * a quarter of what the Lambda template gives a function.
+ */
+export const MAX_REVIEW_MEMORY_BYTES = 256 * MIB
+
+/** The same on Workers, bytes: half of an isolate, whose values are smaller than those of Node. */
+export const MAX_WORKER_REVIEW_MEMORY_BYTES = 64 * MIB
+
+/** The part of that memory which large reviews may fill, and of the rest one cluster's small ones. */
+export const REVIEW_MEMORY_SHARE = 3 / 4
+
+/** The memory up to which a review is small, bytes: a Pod of some 50 kB fits. */
+export const SMALL_REVIEW_BYTES = MIB
+
+/**
+ * A body that is incomplete after this long gives up its memory when another review needs it,
+ * milliseconds: an API server sends the largest object in less.
+ */
+export const SLOW_BODY_MS = 1000
+
+/**
+ * The most that each part of a review takes in V8's heap, bytes. `test/bench/review-memory.ts`
+ * measures the shapes that cost most.
+ */
+export const REVIEW_COST_BYTES = {
+  /** Its connection, timers and calls. */
+  review: 64 * KIB,
+  /** A piece of a body that is still arriving, besides its bytes. */
+  chunk: 512,
+  /** Two bytes in the text, and two in the string that is read from it. */
+  character: 4,
+  string: 16,
+  /** An array that grows has room for 17 items. */
+  array: 192,
+  object: 64,
+  /** A key that no other object has gets a hidden class of its own. */
+  member: 136,
+  item: 16,
+  double: 56,
+  /** An object with keys such as "999" gets an array of up to 5,000 items for them. */
+  indexKeys: 40 * KIB,
+} as const
+
 /** Client certificates of one cluster: an API server has a handful, and two each while they are renewed. */
 export const MAX_CLIENT_CERTIFICATES = 20
 

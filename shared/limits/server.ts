@@ -5,6 +5,12 @@ import { MIB } from './units.ts'
 /** Processes of one server: more than any machine has cores for, and less than a mistyped port. */
 export const MAX_WORKERS = 256
 
+/**
+ * The part of a process's heap that reviews under way may take. The rest is for caches, policies,
+ * registries' answers and garbage.
+ */
+export const REVIEW_HEAP_SHARE = 1 / 4
+
 /** How long a stopping server goes on answering, seconds: load balancers have to notice first. */
 export const DEFAULT_SHUTDOWN_DELAY_SECONDS = 5
 

@@ -160,6 +160,28 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     },
   )
 
+  test('twelve large Pods that wait for a registry are all answered within a heap of 512 MB', async () => {
+    const registry = createServer(() => undefined)
+    const host = `127.0.0.1:${await listenLocally(registry)}`
+    onTestFinished(() => closeServer(registry))
+    const policies = [forbids('latest', { validationConfigurations: { mutateDigest: true } })]
+    const members = { clusters, registries: { allow: [host], plainHttp: [host] } }
+    await writeProject(folder, { bundle: null, members, policies })
+    const heap = 'NODE_OPTIONS=--max-old-space-size=512'
+    const server = await startServe(workspace, [heap, ...BUILT, 'serve', ...FILES])
+    const tolerations = Array(960_000).fill({})
+    const spec = { containers: [{ name: 'web', image: `${host}/web:1` }], tolerations }
+    const body = review({ object: { ...pod(), spec } })
+    const url = `${server.origin}/v1/prod/${TOKEN}/ivpol/mutate`
+    const answers = await Promise.all(
+      Array.from({ length: 12 }, () => call(url, { ca: TLS.ca }, body)),
+    )
+    expect(answers.map(({ status }) => status)).toEqual(Array(12).fill(200))
+    expect(answers.some(({ text }) => text.includes('TOO_MANY_REVIEWS'))).toBe(true)
+    const next = await ask(server.origin, `${host}/web@sha256:${'0'.repeat(64)}`)
+    expect(next.text).toContain('"allowed":true')
+  })
+
   test('workers that cannot listen end the start with one message', async () => {
     const { port } = new URL((await start()).origin)
     const args = [...BUILT, 'serve', ...FILES, '--workers=2', '--host=127.0.0.1', `--port=${port}`]

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
+import { getHeapStatistics } from 'node:v8'
 import { ALL_FLOWS } from '#functions/apps/all.ts'
 import { compose } from '#functions/apps/compose.ts'
 import { rehearse } from '#functions/apps/rehearsal.ts'
@@ -13,7 +14,7 @@ import {
 import { logFault } from '#functions/door/fault.ts'
 import type { ServerTls } from '#functions/entries/node.ts'
 import type { EnvVars, Platform } from '#functions/platform/ports.ts'
-import { BUNDLE_TICK_MS } from '#shared/limits/server.ts'
+import { BUNDLE_TICK_MS, REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { listen } from '../common/listen.ts'
 import { serverPlatform } from '../common/server-platform.ts'
@@ -48,7 +49,8 @@ export async function startInstance(
     metrics?.count(record)
     write(record)
   }
-  const front = new Front(deployment, serverPlatform(env, log))
+  const maxReviewMemoryBytes = getHeapStatistics().heap_size_limit * REVIEW_HEAP_SHARE
+  const front = new Front(deployment, { ...serverPlatform(env, log), maxReviewMemoryBytes })
   await front.prepare()
   const { host, port } = settings
   const server = await listen({ app: front, tls, host, port }, { host: '--host', port: '--port' })

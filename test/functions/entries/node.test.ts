@@ -137,7 +137,7 @@ describe('startNodeServer', () => {
     })
     const app: App = {
       answer: async (incoming) => {
-        const read = readBody(incoming, 10, deadline.signal)
+        const read = readBody(incoming, 10, deadline.signal, { hold: () => undefined })
         begin([read])
         return textReply(200, (await read).status)
       },

@@ -1,0 +1,59 @@
+import { REVIEW_COST_BYTES as COST } from '#shared/limits/review.ts'
+
+/**
+ * The most memory that a review with this body takes once it is parsed, in bytes. The length alone
+ * says little: a long string costs its own size, and as many bytes of `[[[]]]` cost ninety times that.
+ */
+export function estimateMemory(text: string): number {
+  let bytes = COST.review + text.length * COST.character
+  let hasIndexKey = false
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) {
+      const start = at
+      at = endOfString(text, start)
+      bytes += COST.string
+      if (hasIndexKey || !mayBeIndexKey(text, start, at)) continue
+      hasIndexKey = true
+      bytes += COST.indexKeys
+    } else {
+      if (code === OPEN_BRACE || code === CLOSE_BRACE) hasIndexKey = false
+      bytes += MARK_BYTES[code] ?? 0
+    }
+  }
+  return bytes
+}
+
+const [QUOTE, BACKSLASH, OPEN_BRACE, CLOSE_BRACE] = [0x22, 0x5c, 0x7b, 0x7d]
+
+/** What a character outside strings adds, by its code. */
+const MARK_BYTES = new Uint8Array(128)
+for (const [marks, bytes] of [
+  ['[', COST.array],
+  ['{', COST.object],
+  [':', COST.member],
+  [',', COST.item],
+  ['.eE', COST.double],
+] as const) {
+  for (const mark of marks) MARK_BYTES[mark.charCodeAt(0)] = bytes
+}
+
+/** The index of the quote that closes the string at `start`, or the text's length. */
+function endOfString(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
+    let before = end - 1
+    while (text.charCodeAt(before) === BACKSLASH) before--
+    if ((end - before) % 2 === 1) return end
+  }
+  return text.length
+}
+
+const INDEX_KEY = /(?:\d|\\u003\d){1,4}"\s*:/y
+
+/** True for a key such as `"999"`, however it is escaped. */
+function mayBeIndexKey(text: string, start: number, end: number): boolean {
+  const last = text.charCodeAt(end - 1)
+  if (last < 0x30 || last > 0x39) return false
+  INDEX_KEY.lastIndex = start + 1
+  return INDEX_KEY.test(text)
+}
