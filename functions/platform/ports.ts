@@ -43,12 +43,29 @@ export interface Platform {
    * Lambda or Workers, where work does not outlive its request.
    */
   sharesQuestions?: boolean
+  /** Only where this process is one of several of a server. */
+  serverBundles?: ServerBundles | undefined
   /** Registers last work, which never rejects. Only where a process knows that it ends. */
   beforeEnd?: (work: () => Promise<unknown>) => void
   /** AWS KMS when absent. */
   kms?: KmsPort
   /** A fallback for when the environment has no AWS credentials. */
   awsCredentials?: () => Promise<AwsCredentials | undefined>
+}
+
+/** A signed policy bundle that a process of this server has accepted. */
+export interface SharedBundle {
+  sequence: number
+  /** SHA-256 hex of the signed payload. */
+  hash: string
+  /** The text of the file, with its signature. */
+  file: string
+}
+
+/** What a server remembers for all its processes. */
+export interface ServerBundles {
+  /** The policy bundle with the highest sequence, which is `offer` if that is higher. Never rejects. */
+  newest(offer?: SharedBundle): Promise<SharedBundle | undefined>
 }
 
 /** A secret by its name. Throws `CONFIG_INVALID` when the variable is not set. */

@@ -42,7 +42,20 @@ export async function acceptPayload(
   checkAudience(payload.audience, audienceOf(config))
   const isInUse = !isNewer({ payload, hash }, inUse)
   checkTimes(payload, config, now)
-  if (isInUse) return undefined
+  return isInUse ? undefined : prepare(payload, hash, config)
+}
+
+/**
+ * Like `acceptPayload`, for a payload that another process of this server has accepted. Its times
+ * were checked then: one that has expired since counts here as it does there.
+ */
+export async function adoptPayload(bytes: Uint8Array, config: Config): Promise<Accepted> {
+  const payload = readPayload(bytes)
+  checkAudience(payload.audience, audienceOf(config))
+  return prepare(payload, toHex(await sha256(bytes)), config)
+}
+
+async function prepare(payload: PolicyPayload, hash: string, config: Config): Promise<Accepted> {
   const { pinned, policies } = payload
   checkPolicies(config, policies)
   const own = pinned === undefined ? config : { ...config, kms: { ...config.kms, pinned } }

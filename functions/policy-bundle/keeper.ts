@@ -4,7 +4,8 @@ import { parseDuration, timeLeftMs } from '#functions/door/deadline.ts'
 import type { App, BundleState, Incoming, Reply } from '#functions/door/exchange.ts'
 import type { Assemble, Flows } from '#functions/door/flows.ts'
 import { timeoutOf } from '#functions/door/routes.ts'
-import type { Platform } from '#functions/platform/ports.ts'
+import type { Platform, SharedBundle } from '#functions/platform/ports.ts'
+import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
   MAX_POLICY_BUNDLE_REFRESHES,
@@ -15,7 +16,8 @@ import {
 } from '#shared/limits/policy-bundle.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
-import { type Accepted, acceptPayload, checkExpiry, isNewer } from './accept.ts'
+import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
+import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleFault } from './faults.ts'
 import { type BundleKey, bundleKey } from './key.ts'
@@ -59,6 +61,7 @@ class PolicyKeeper implements App {
   readonly #key: BundleKey
   readonly #embedded: App
   readonly #now: () => number
+  readonly #catchUp: CatchUp | undefined
   #inUse: InUse | undefined
   /** The time of the last successful refresh, or of the keeper's creation. */
   #confirmedAt: number
@@ -77,6 +80,13 @@ class PolicyKeeper implements App {
     this.#embedded = assemble(deployment)
     this.#now = platform.now ?? Date.now
     this.#confirmedAt = this.#now()
+    this.#catchUp =
+      platform.serverBundles &&
+      new CatchUp(platform.serverBundles, {
+        sequence: () => this.#inUse?.accepted.payload.sequence,
+        adopt: (bundle) => this.#adopt(bundle),
+        now: this.#now,
+      })
   }
 
   async answer(incoming: Incoming): Promise<Reply> {
@@ -89,27 +99,27 @@ class PolicyKeeper implements App {
       if (refresh !== undefined) await atMost(refresh, waitMs(incoming))
       else if (this.#lastRefresh === undefined) await this.#awaitInitialRefresh(waitMs(incoming))
     }
+    const leftMs = () =>
+      timeLeftMs({ timeout: timeoutOf(incoming), waitedMs: this.#now() - started })
+    const isBehind = this.#catchUp !== undefined && !(await atMost(this.#catchUp.run(), leftMs()))
     const waitedMs = this.#now() - started
     const isStrict = this.#settings.onUnavailable === 'deny'
-    const refused = isStrict && this.#lacksPolicies(this.#now()) ? policiesUnavailable() : undefined
+    const isUnavailable = isBehind || (isStrict && this.#lacksPolicies(this.#now()))
+    const refused = isUnavailable ? policiesUnavailable() : undefined
     // A refusal must not carry the policy set hash of an expired policy bundle.
     const app = refused === undefined ? this.#app() : this.#embedded
     const reply = await app.answer({ ...incoming, waitedMs, refused })
-    if (refresh !== undefined) {
-      const elapsed = this.#now() - started
-      incoming.afterAnswer?.(
-        refresh,
-        timeLeftMs({ timeout: timeoutOf(incoming), waitedMs: elapsed }),
-      )
-    }
+    if (refresh !== undefined) incoming.afterAnswer?.(refresh, leftMs())
     return reply
   }
 
   async refresh(): Promise<BundleState> {
+    await this.#catchUp?.run()
     const started = this.#now()
     if (this.#isDue(started)) await this.#refresh(started)
+    const isBehind = (await this.#catchUp?.run()) === false
     return {
-      hasPolicies: !this.#lacksPolicies(this.#now()),
+      hasPolicies: !isBehind && !this.#lacksPolicies(this.#now()),
       sequence: this.#inUse?.accepted.payload.sequence,
       confirmedAt: this.#confirmedAt,
     }
@@ -169,7 +179,8 @@ class PolicyKeeper implements App {
   async #refresh(started: number): Promise<void> {
     this.#busyUntil = started + POLICY_BUNDLE_TIMEOUT_MS
     if (this.#lastRefresh === undefined) this.#initialStarts.push(started)
-    const outcome = await this.#outcome()
+    const where = nameOf(this.#settings.source)
+    const outcome = await this.#outcome(where, (signal) => this.#fetchNewer(signal))
     const isFine = outcome.kind === 'swapped' || outcome.kind === 'current'
     const now = this.#now()
     if (isFine) this.#confirmedAt = now
@@ -183,14 +194,30 @@ class PolicyKeeper implements App {
     this.#report(outcome, now)
   }
 
-  async #outcome(): Promise<RefreshResult> {
-    const where = nameOf(this.#settings.source)
+  /** Switches to the server's policy bundle, after verifying it like one from the store. */
+  async #adopt({ file, sequence }: SharedBundle): Promise<void> {
+    const { deployment, assemble } = this.#options
+    const outcome = await this.#outcome(
+      `policy bundle ${sequence} of this server`,
+      async (signal) => {
+        const payload = await openBundle(utf8(file), this.#key, signal)
+        const accepted = await adoptPayload(payload, deployment.config)
+        return { accepted, app: assemble(accepted.deployment), etag: undefined }
+      },
+    )
+    this.#report(outcome, this.#now())
+  }
+
+  async #outcome(
+    where: string,
+    find: (signal: AbortSignal) => Promise<InUse | undefined>,
+  ): Promise<RefreshResult> {
     try {
       const found = await withTimeout(
         new AbortController().signal,
         POLICY_BUNDLE_TIMEOUT_MS,
         where,
-        (signal) => this.#fetchNewer(signal),
+        find,
       )
       const isSwapped = found !== undefined && this.#swap(found)
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
@@ -218,7 +245,22 @@ class PolicyKeeper implements App {
       return undefined
     }
     signal.throwIfAborted()
+    await this.#share(accepted, fetched.file)
     return { accepted, app: assemble(accepted.deployment), etag: fetched.etag }
+  }
+
+  /**
+   * Tells the server of a policy bundle before it is used here, so that it outlives this process.
+   * Throws `POLICY_BUNDLE_REFUSED` if the server has a newer one.
+   */
+  async #share(accepted: Accepted, file: Uint8Array): Promise<void> {
+    const { hash, payload } = accepted
+    const newest = await this.#options.platform.serverBundles?.newest({
+      sequence: payload.sequence,
+      hash,
+      file: fromUtf8(file),
+    })
+    if (newest !== undefined) isNewer(accepted, { hash: newest.hash, payload: newest })
   }
 
   /**
@@ -261,10 +303,11 @@ function waitMs(incoming: Incoming): number {
   return Math.max(0, Math.min(POLICY_BUNDLE_WAIT_MS, Math.min(asked, remaining) / 3))
 }
 
-/** Resolves with the work, or when the time is up. */
-async function atMost(work: Promise<void>, ms: number): Promise<void> {
-  const over = new AbortController()
-  const late = wait(ms, over.signal).catch(() => undefined)
-  await Promise.race([work, late])
-  over.abort()
+/** Resolves with the work's result, or with undefined when the time is up. */
+async function atMost<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const late = new Promise<undefined>((resolve) => {
+    timer = setTimeout(() => resolve(undefined), ms)
+  })
+  return Promise.race([work, late]).finally(() => clearTimeout(timer))
 }

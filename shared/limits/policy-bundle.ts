@@ -32,6 +32,12 @@ export const MIN_POLICY_BUNDLE_REFRESH_MS = 10_000
 /** Pause after a failed refresh, milliseconds, unless the refresh interval is shorter. */
 export const POLICY_BUNDLE_RETRY_MS = 10_000
 
+/**
+ * Pause before a worker of a server tries again to verify the server's policy bundle, milliseconds.
+ * It denies meanwhile, and each try may call a key service.
+ */
+export const SHARED_BUNDLE_RETRY_MS = 1000
+
 /** Largest `policyBundle.maxAgeSeconds`, in milliseconds: thirty days. */
 export const MAX_POLICY_BUNDLE_AGE_MS = 2_592_000_000
 

@@ -123,6 +123,62 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     expect((await ask(server.origin, 'web:old')).text).toContain('no old')
   })
 
+  /** A server of two workers, whose files forbid `latest` and whose store first serves bundle 7. */
+  async function startWithStore() {
+    const store = { file: undefined as Buffer | undefined, isServedOnce: false }
+    const http = createServer((_, response) => {
+      response.writeHead(store.file ? 200 : 503).end(store.file)
+      if (store.isServedOnce) store.file = undefined
+    })
+    const bundle = {
+      url: `http://127.0.0.1:${await listenLocally(http)}/b.json`,
+      refreshSeconds: 10,
+    }
+    onTestFinished(() => closeServer(http))
+    const sign = async (sequence: number) => {
+      await writeProject(folder, {
+        bundle,
+        members: { clusters },
+        policies: [forbids(`v${sequence}`)],
+      })
+      const flags = ['--key=policies.key', '--out=b.json', `--sequence=${sequence}`]
+      await workspace.run('env', [...BUILT, 'bundle', ...flags])
+      return readFileSync(path.join(folder, 'b.json'))
+    }
+    const files = { 6: await sign(6), 7: await sign(7), 8: await sign(8) }
+    await writeProject(folder, { bundle, members: { clusters } })
+    store.file = files[7]
+    const server = await start('--workers=2')
+    /** Connections go to the workers in turn, so this asks each of them twice. */
+    const expectAllDeny = async (tag: string) => {
+      for (let turn = 0; turn < 4; turn++) {
+        expect((await ask(server.origin, `web:${tag}`)).text).toContain(`no ${tag}`)
+      }
+    }
+    return { server, store, files, expectAllDeny }
+  }
+
+  test.each([
+    { name: 'is down', serves: undefined },
+    { name: 'serves an older one', serves: 6 as const },
+  ])('new workers go on with the last bundle while the store $name', async ({ serves }) => {
+    const { server, store, files, expectAllDeny } = await startWithStore()
+    store.file = serves && files[serves]
+    for (const pid of workersOf(server.child.pid)) process.kill(pid, 'SIGKILL')
+    await expect.poll(() => server.logged('worker'), SOON).toHaveLength(2)
+    await expect.poll(async () => total(await server.metrics(), 'workers '), SOON).toBe(2)
+    await expectAllDeny('v7')
+  })
+
+  test('a bundle that only one worker could fetch counts for all at once', async () => {
+    const { server, store, files, expectAllDeny } = await startWithStore()
+    Object.assign(store, { file: files[8], isServedOnce: true })
+    await expect
+      .poll(() => server.logged('policy-bundle').some(({ sequence }) => sequence === 8), SOON)
+      .toBe(true)
+    await expectAllDeny('v8')
+  })
+
   test('a frozen worker holds up neither a scrape nor the end', async () => {
     const server = await start('--workers=2', '--shutdown-timeout=1')
     await server.metrics()

@@ -13,7 +13,7 @@ import {
 } from '#functions/door/exchange.ts'
 import { logFault } from '#functions/door/fault.ts'
 import type { ServerTls } from '#functions/entries/node.ts'
-import type { EnvVars, Platform } from '#functions/platform/ports.ts'
+import type { EnvVars, Platform, ServerBundles } from '#functions/platform/ports.ts'
 import { BUNDLE_TICK_MS, REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { listen } from '../common/listen.ts'
@@ -43,6 +43,7 @@ export async function startInstance(
   { deployment, settings, tls }: InstancePlan,
   env: EnvVars,
   write: LogPort,
+  serverBundles?: ServerBundles,
 ): Promise<Answering> {
   const metrics = settings.metrics && new LogMetrics(deployment.config)
   const log: LogPort = (record) => {
@@ -50,7 +51,11 @@ export async function startInstance(
     write(record)
   }
   const maxReviewMemoryBytes = getHeapStatistics().heap_size_limit * REVIEW_HEAP_SHARE
-  const front = new Front(deployment, { ...serverPlatform(env, log), maxReviewMemoryBytes })
+  const front = new Front(deployment, {
+    ...serverPlatform(env, log),
+    maxReviewMemoryBytes,
+    serverBundles,
+  })
   await front.prepare()
   const { host, port } = settings
   const server = await listen({ app: front, tls, host, port }, { host: '--host', port: '--port' })

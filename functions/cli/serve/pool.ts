@@ -9,6 +9,7 @@ import {
   WORKER_RESTART_MS,
 } from '#shared/limits/server.ts'
 import { badInput } from '../common/faults.ts'
+import { NewestBundle } from './bundles.ts'
 import { merged, type Samples, series, withoutGauges } from './exposition.ts'
 import type { Answering, InstancePlan } from './instance.ts'
 import type { ServerLog } from './log.ts'
@@ -46,6 +47,7 @@ class Pool implements Answering {
   readonly #output: ServerLog
   readonly #members = new Set<Member>()
   readonly #restarts = new Set<NodeJS.Timeout>()
+  readonly #bundle = new NewestBundle()
   #tls: ServerTls | undefined
   #ofEnded: Samples = { [series('worker_exits_total')]: 0, [series('workers')]: 0 }
   #state: 'starting' | 'running' | 'stopping' = 'starting'
@@ -120,6 +122,7 @@ class Pool implements Answering {
     return new Promise((resolve, reject) => {
       worker.on('message', (message: FromWorker) => {
         if (message.kind === 'waiting') this.#begin(member)
+        else if (message.kind === 'bundle') tell(member, this.#bundle.answer(member, message))
         else if (message.kind === 'failed') reason = message.message
         else if (message.kind === 'listening') {
           this.port = message.port

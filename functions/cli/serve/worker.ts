@@ -3,6 +3,7 @@ import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/entries/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { ExitCode, Io } from '../common/io.ts'
+import { type BundleAnswer, type BundleQuestion, PrimaryBundles } from './bundles.ts'
 import type { Samples } from './exposition.ts'
 import { type Answering, startInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
@@ -17,12 +18,14 @@ export type ToWorker =
   | { kind: 'tls'; tls: ServerTls }
   | { kind: 'samples' }
   | { kind: 'stop' }
+  | BundleAnswer
 
 export type FromWorker =
   | { kind: 'waiting' }
   | { kind: 'listening'; port: number }
   | { kind: 'failed'; message: string }
   | { kind: 'samples'; samples: Samples }
+  | BundleQuestion
 
 export function isWorker(io: Io): boolean {
   return cluster.isWorker && io.env[WORKER_VARIABLE] !== undefined
@@ -34,12 +37,13 @@ export async function work(io: Io): Promise<ExitCode> {
   process.once('exit', () => output.flush())
   const tell = (message: FromWorker) =>
     new Promise<void>((resolve) => process.send?.(message, () => resolve()))
+  const bundles = new PrimaryBundles((question) => void tell(question))
   let started: Promise<Answering | undefined> | undefined
   await new Promise<void>((stop) => {
     const start = async (plan: ToWorker & { kind: 'start' }) => {
       try {
         const deployment = parseDeployment(plan.deployment)
-        const instance = await startInstance({ ...plan, deployment }, io.env, output.log)
+        const instance = await startInstance({ ...plan, deployment }, io.env, output.log, bundles)
         await tell({ kind: 'listening', port: instance.port })
         return instance
       } catch (thrown) {
@@ -51,6 +55,7 @@ export async function work(io: Io): Promise<ExitCode> {
     process.on('message', async (message: ToWorker) => {
       if (message.kind === 'start') started = start(message)
       else if (message.kind === 'stop') stop()
+      else if (message.kind === 'bundle') bundles.receive(message)
       else if (message.kind === 'tls') (await started)?.useTls(message.tls)
       else await tell({ kind: 'samples', samples: (await (await started)?.samples()) ?? {} })
     })
