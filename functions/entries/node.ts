@@ -22,15 +22,21 @@ export interface NodeServerOptions {
   port?: number
 }
 
-export interface NodeServer {
-  /** Port it listens on. */
-  port: number
+/** Answers the connections that it is given. */
+export interface ConnectionServer {
+  /** Takes over a connection that nobody has read from. False once it is closing. */
+  accept(socket: Socket): boolean
   /** For the connections to come; open ones go on as they began. */
   useTls(tls: ServerTls): void
   /** Stops accepting connections and resolves once in-flight responses are sent. */
   close(): Promise<void>
   /** Breaks every connection off, which ends the wait of `close`. */
   hangUp(): void
+}
+
+export interface NodeServer extends Omit<ConnectionServer, 'accept'> {
+  /** Port it listens on. */
+  port: number
 }
 
 /** Go's HTTP client drops idle connections after 90 s; closing earlier would race with its next request. Milliseconds. */
@@ -42,7 +48,28 @@ const REQUEST_MS = 35_000
 
 /** Serves an app on this machine. The caller's address is that of its socket. */
 export async function startNodeServer(options: NodeServerOptions): Promise<NodeServer> {
-  const { app, tls, host, port = 0 } = options
+  const { host, port = 0 } = options
+  const { server, accept: _, ...controls } = createServer(options)
+  await new Promise<void>((resolve, reject) => {
+    // It stays on: a later error is about one connection that could not be accepted.
+    server.on('error', reject)
+    server.listen(port, host, resolve)
+  })
+  // A TCP server's address is always an AddressInfo.
+  return { ...controls, port: (server.address() as AddressInfo).port }
+}
+
+/** Serves an app on connections that another process has accepted. */
+export function startConnectionServer(
+  options: Pick<NodeServerOptions, 'app' | 'tls'>,
+): ConnectionServer {
+  const { server, ...controls } = createServer(options)
+  // Node enforces the timeouts for headers and requests only after this event.
+  server.emit('listening')
+  return controls
+}
+
+function createServer({ app, tls }: NodeServerOptions): ConnectionServer & { server: Server } {
   const timeouts = { headersTimeout: HEADERS_MS, requestTimeout: REQUEST_MS }
   const server =
     tls === undefined
@@ -51,23 +78,21 @@ export async function startNodeServer(options: NodeServerOptions): Promise<NodeS
   server.on('request', (message, response) => void answerMessage(app, message, response))
   server.keepAliveTimeout = KEEP_ALIVE_MS
   const inFlight = countRequests(server)
-  const hangUp = trackConnections(server)
-  await new Promise<void>((resolve, reject) => {
-    // It stays on: a later error is about one connection that could not be accepted.
-    server.on('error', reject)
-    server.listen(port, host, resolve)
-  })
+  const { hangUp, allClosed } = trackConnections(server)
+  let isClosing = false
   return {
-    // A TCP server's address is always an AddressInfo.
-    port: (server.address() as AddressInfo).port,
+    server,
+    accept: (socket) => !isClosing && server.emit('connection', socket),
     useTls: (next) => {
       if (server instanceof HttpsServer) server.setSecureContext(tlsOptions(next))
     },
     hangUp,
-    close: () => {
+    close: async () => {
+      isClosing = true
       const closed = new Promise<void>((resolve) => server.close(() => resolve()))
       inFlight.whenNone(hangUp)
-      return closed
+      // The server itself waits only for connections from its own port.
+      await Promise.all([closed, allClosed()])
     },
   }
 }
@@ -79,16 +104,22 @@ function tlsOptions({ clientCa, ...own }: ServerTls) {
     : { ...own, ca: clientCa, requestCert: true, rejectUnauthorized: false }
 }
 
-/** Returns what ends them all. `closeAllConnections` misses those that are still in the TLS handshake. */
-function trackConnections(server: Server): () => void {
+/** `closeAllConnections` alone misses those that are still in the TLS handshake. */
+function trackConnections(server: Server) {
   const open = new Set<Socket>()
   server.on('connection', (socket) => {
     open.add(socket)
     socket.once('close', () => open.delete(socket))
   })
-  return () => {
-    server.closeAllConnections()
-    for (const socket of open) socket.destroy()
+  return {
+    hangUp(): void {
+      server.closeAllConnections()
+      for (const socket of open) socket.destroy()
+    },
+    allClosed: () =>
+      Promise.all(
+        [...open].map((socket) => new Promise((resolve) => socket.once('close', resolve))),
+      ),
   }
 }
 

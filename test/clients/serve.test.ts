@@ -1,5 +1,7 @@
+import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { connect } from 'node:net'
 import path from 'node:path'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { closeServer, listenLocally } from '#functions/local/loopback.ts'
@@ -18,6 +20,7 @@ const [TLS, NEXT] = [await createDevCertificates({ hosts }), await createDevCert
 const clusters = [{ name: 'prod', tokens: [hashOf(TOKEN)] }]
 const FILES = ['--config=countersign.yaml', '--tls-cert=tls/tls.crt', '--tls-key=tls/tls.key']
 const CLEAN = { code: 0, stdout: '', stderr: '' }
+const FAIL_REPLACEMENTS = "if (require('node:cluster').worker?.id > 2) process.exit(1)"
 
 describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a process', () => {
   const workspace = new Workspace()
@@ -179,6 +182,75 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     await expectAllDeny('v8')
   })
 
+  test.each([
+    { name: 'one worker dies', dying: 1 },
+    { name: 'every worker dies', dying: 2 },
+  ])('no connection is left hanging when $name', async ({ dying }) => {
+    const server = await start('--workers=2')
+    const port = Number(new URL(server.origin).port)
+    const open = async () => {
+      const socket = connect(port, '127.0.0.1').resume()
+      onTestFinished(() => void socket.destroy())
+      await once(
+        socket.on('error', () => undefined),
+        'connect',
+      )
+      return socket
+    }
+    const taken = [await open(), await open()]
+    await ask(server.origin, 'web:1')
+    await server.metrics()
+    const pids = workersOf(server.child.pid).slice(0, dying)
+    for (const pid of pids) process.kill(pid, 'SIGSTOP')
+    let ended = 0
+    for (let count = 0; count < 6; count++) {
+      void ask(server.origin, 'web:1')
+        .catch(() => undefined)
+        .then(() => ended++)
+    }
+    // The scrape waits for the frozen workers, so the connections are being handed to them by now.
+    await server.metrics()
+    for (const pid of pids) process.kill(pid, 'SIGKILL')
+    await expect.poll(() => ended, SOON).toBe(6)
+    await expect.poll(() => taken.filter(({ closed }) => closed).length, SOON).toBe(dying)
+    await expect.poll(async () => total(await server.metrics(), 'workers '), SOON).toBe(2)
+    expect((await ask(server.origin, 'web:1')).text).toContain('"allowed":true')
+  })
+
+  test('while no worker lives, a connection is closed at once', async () => {
+    const fail = workspace.write('fail.cjs', FAIL_REPLACEMENTS)
+    const line = [`NODE_OPTIONS=--require=${fail}`, ...BUILT, 'serve', ...FILES, '--workers=2']
+    const server = await startServe(workspace, line)
+    for (const pid of workersOf(server.child.pid)) process.kill(pid, 'SIGKILL')
+    await expect.poll(() => server.logged('worker').length, SOON).toBeGreaterThan(1)
+    await expect(ask(server.origin, 'web:1')).rejects.toMatchObject({
+      code: expect.stringMatching(/ECONNRESET|EPIPE/),
+    })
+  })
+
+  test('a worker that gets a signal of its own leaves the connections to the other', async () => {
+    const server = await start('--workers=2')
+    process.kill(workersOf(server.child.pid)[0]!, 'SIGTERM')
+    await expect.poll(() => server.logged('worker'), SOON).toHaveLength(1)
+    for (const tag of [1, 2, 3]) expect((await ask(server.origin, `web:${tag}`)).status).toBe(200)
+  })
+
+  test('workers without file descriptors close connections, and answer again once they have some', async () => {
+    const server = await start('--workers=2')
+    const allow = async (count: number) => {
+      for (const pid of workersOf(server.child.pid)) {
+        expect(await workspace.run('prlimit', [`--pid=${pid}`, `--nofile=${count}:`])).toEqual(
+          CLEAN,
+        )
+      }
+    }
+    await allow(3)
+    for (const tag of [1, 2, 3]) await expect(ask(server.origin, `web:${tag}`)).rejects.toThrow()
+    await allow(1024)
+    expect((await ask(server.origin, 'web:1')).status).toBe(200)
+    expect(server.logged('worker')).toEqual([])
+  })
+
   test('a frozen worker holds up neither a scrape nor the end', async () => {
     const server = await start('--workers=2', '--shutdown-timeout=1')
     await server.metrics()
@@ -220,7 +292,8 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     const registry = createServer(() => undefined)
     const host = `127.0.0.1:${await listenLocally(registry)}`
     onTestFinished(() => closeServer(registry))
-    const policies = [forbids('latest', { validationConfigurations: { mutateDigest: true } })]
+    const validationConfigurations = { mutateDigest: true, required: false }
+    const policies = [forbids('latest', { validationConfigurations })]
     const members = { clusters, registries: { allow: [host], plainHttp: [host] } }
     await writeProject(folder, { bundle: null, members, policies })
     const heap = 'NODE_OPTIONS=--max-old-space-size=512'

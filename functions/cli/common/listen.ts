@@ -12,9 +12,18 @@ export interface AddressFlags {
 }
 
 /** Starts a server. Throws `CONFIG_INVALID`, naming the option to change, if the address cannot be had. */
-export async function listen(options: NodeServerOptions, flags: AddressFlags): Promise<NodeServer> {
+export function listen(options: NodeServerOptions, flags: AddressFlags): Promise<NodeServer> {
+  return explainListening(startNodeServer(options), options, flags)
+}
+
+/** The result of `listening`, with the errors of `listen`. */
+export async function explainListening<T>(
+  listening: Promise<T>,
+  options: Pick<NodeServerOptions, 'host' | 'port'>,
+  flags: AddressFlags,
+): Promise<T> {
   try {
-    return await startNodeServer(options)
+    return await listening
   } catch (thrown) {
     const port = (reason: string) =>
       `port ${options.port} ${reason}; choose another with ${flags.port}`

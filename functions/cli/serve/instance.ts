@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { ALL_FLOWS } from '#functions/apps/all.ts'
@@ -12,7 +13,7 @@ import {
   textReply,
 } from '#functions/door/exchange.ts'
 import { logFault } from '#functions/door/fault.ts'
-import type { ServerTls } from '#functions/entries/node.ts'
+import { type NodeServer, type ServerTls, startConnectionServer } from '#functions/entries/node.ts'
 import type { EnvVars, Platform, ServerBundles } from '#functions/platform/ports.ts'
 import { BUNDLE_TICK_MS, REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
@@ -20,7 +21,7 @@ import { listen } from '../common/listen.ts'
 import { serverPlatform } from '../common/server-platform.ts'
 import { type Samples, series } from './exposition.ts'
 import { LogMetrics } from './metrics.ts'
-import type { ServeSettings } from './settings.ts'
+import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 
 /** What a process needs to answer reviews. */
 export interface InstancePlan {
@@ -38,13 +39,43 @@ export interface Answering {
   stop(): Promise<boolean>
 }
 
+/** One of several processes, which gets its connections from the primary. */
+export interface WorkerInstance extends Omit<Answering, 'port'> {
+  /** False once it is stopping and takes no more. */
+  accept(socket: Socket): boolean
+}
+
 /** Answers reviews in this process. Throws `CONFIG_INVALID` if it cannot listen. */
 export async function startInstance(
-  { deployment, settings, tls }: InstancePlan,
+  plan: InstancePlan,
+  env: EnvVars,
+  write: LogPort,
+): Promise<Answering> {
+  const { host, port } = plan.settings
+  const { app, run } = await prepare(plan, env, write)
+  const server = await listen({ app, tls: plan.tls, host, port }, ADDRESS_FLAGS)
+  return { ...run(server), port: server.port }
+}
+
+/** Answers reviews in this process, as one of several. */
+export async function startWorkerInstance(
+  plan: InstancePlan,
+  env: EnvVars,
+  write: LogPort,
+  serverBundles: ServerBundles,
+): Promise<WorkerInstance> {
+  const { app, run } = await prepare(plan, env, write, serverBundles)
+  const server = startConnectionServer({ app, tls: plan.tls })
+  return { ...run(server), accept: server.accept }
+}
+
+/** Makes the app ready. `run` takes the server that it is then given to. */
+async function prepare(
+  { deployment, settings }: InstancePlan,
   env: EnvVars,
   write: LogPort,
   serverBundles?: ServerBundles,
-): Promise<Answering> {
+) {
   const metrics = settings.metrics && new LogMetrics(deployment.config)
   const log: LogPort = (record) => {
     metrics?.count(record)
@@ -57,25 +88,25 @@ export async function startInstance(
     serverBundles,
   })
   await front.prepare()
-  const { host, port } = settings
-  const server = await listen({ app: front, tls, host, port }, { host: '--host', port: '--port' })
-  const ticks = setInterval(() => void front.refresh(), BUNDLE_TICK_MS)
-  return {
-    port: server.port,
-    useTls: server.useTls,
-    samples: async () => ({ ...metrics?.samples(), ...front.samples(), ...processSamples() }),
-    async stop() {
-      front.isStopping = true
-      await setTimeout(settings.shutdownDelayMs)
-      clearInterval(ticks)
-      const done = server.close().then(() => front.finish())
-      const late = setTimeout(settings.shutdownTimeoutMs, false, { ref: false })
-      if (await Promise.race([done.then(() => true), late])) return true
-      log({ level: 'error', event: 'cut-off', ...front.unfinished() })
-      server.hangUp()
-      return false
-    },
+  const run = (server: Omit<NodeServer, 'port'>): Omit<Answering, 'port'> => {
+    const ticks = setInterval(() => void front.refresh(), BUNDLE_TICK_MS)
+    return {
+      useTls: server.useTls,
+      samples: async () => ({ ...metrics?.samples(), ...front.samples(), ...processSamples() }),
+      async stop() {
+        front.isStopping = true
+        await setTimeout(settings.shutdownDelayMs)
+        clearInterval(ticks)
+        const done = server.close().then(() => front.finish())
+        const late = setTimeout(settings.shutdownTimeoutMs, false, { ref: false })
+        if (await Promise.race([done.then(() => true), late])) return true
+        log({ level: 'error', event: 'cut-off', ...front.unfinished() })
+        server.hangUp()
+        return false
+      },
+    }
   }
+  return { app: front, run }
 }
 
 /** Stands before the app, for what only a server knows: whether it is ready, and what is under way. */

@@ -9,11 +9,13 @@ import {
   WORKER_RESTART_MS,
 } from '#shared/limits/server.ts'
 import { badInput } from '../common/faults.ts'
+import { explainListening } from '../common/listen.ts'
 import { NewestBundle } from './bundles.ts'
+import { Dispatcher } from './dispatcher.ts'
 import { merged, type Samples, series, withoutGauges } from './exposition.ts'
 import type { Answering, InstancePlan } from './instance.ts'
 import type { ServerLog } from './log.ts'
-import type { ServeSettings } from './settings.ts'
+import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 import { type FromWorker, type ToWorker, WORKER_VARIABLE } from './worker.ts'
 
 /** Answers reviews in several processes on one port. Throws `CONFIG_INVALID` if one does not start. */
@@ -48,6 +50,12 @@ class Pool implements Answering {
   readonly #members = new Set<Member>()
   readonly #restarts = new Set<NodeJS.Timeout>()
   readonly #bundle = new NewestBundle()
+  readonly #dispatcher = new Dispatcher<Member>((member, socket) => {
+    const message: ToWorker = { kind: 'connection' }
+    // If the worker has just died, its end closes the connection.
+    member.worker.send(message, socket, { keepOpen: true }, () => undefined)
+    tell(member, { kind: 'confirm' })
+  })
   #tls: ServerTls | undefined
   #ofEnded: Samples = { [series('worker_exits_total')]: 0, [series('workers')]: 0 }
   #state: 'starting' | 'running' | 'stopping' = 'starting'
@@ -67,6 +75,12 @@ class Pool implements Answering {
     cluster.setupPrimary({ args, stdio: ['ignore', 'pipe', 'inherit', 'ipc'] })
     try {
       await Promise.all(Array.from({ length: this.#settings.workers }, () => this.#fork(0)))
+      const { port, host } = this.#settings
+      this.port = await explainListening(
+        this.#dispatcher.listen(port, host),
+        { port, host },
+        ADDRESS_FLAGS,
+      )
       this.#state = 'running'
     } catch (thrown) {
       this.#state = 'stopping'
@@ -90,12 +104,15 @@ class Pool implements Answering {
     for (const timer of this.#restarts) clearTimeout(timer)
     for (const member of this.#members) tell(member, { kind: 'stop' })
     const { shutdownDelayMs, shutdownTimeoutMs } = this.#settings
+    const closing = setTimeout(() => this.#dispatcher.close(), shutdownDelayMs)
     const late = setTimeout(
       () => this.#kill(),
       shutdownDelayMs + shutdownTimeoutMs + WORKER_KILL_MS,
     )
     const ends = await Promise.all([...this.#members].map(({ ended }) => ended))
     clearTimeout(late)
+    clearTimeout(closing)
+    this.#dispatcher.close()
     return ends.every(Boolean)
   }
 
@@ -104,7 +121,7 @@ class Pool implements Answering {
     for (const { worker } of this.#members) worker.process.kill('SIGKILL')
   }
 
-  /** Resolves once the worker listens. `failures` counts its short-lived predecessors. */
+  /** Resolves once the worker is ready. `failures` counts its short-lived predecessors. */
   #fork(failures: number): Promise<void> {
     const born = performance.now()
     const worker = cluster.fork({ [WORKER_VARIABLE]: '1' })
@@ -124,8 +141,9 @@ class Pool implements Answering {
         if (message.kind === 'waiting') this.#begin(member)
         else if (message.kind === 'bundle') tell(member, this.#bundle.answer(member, message))
         else if (message.kind === 'failed') reason = message.message
-        else if (message.kind === 'listening') {
-          this.port = message.port
+        else if (message.kind === 'confirm') this.#dispatcher.confirm(member, message.isRefused)
+        else if (message.kind === 'ready') {
+          this.#dispatcher.add(member)
           resolve()
         } else {
           member.samples = message.samples
@@ -149,6 +167,7 @@ class Pool implements Answering {
   #replace(member: Member, reason: string, failures: number): void {
     const isStopping = this.#state === 'stopping'
     this.#members.delete(member)
+    this.#dispatcher.remove(member)
     const exits = { [series('worker_exits_total')]: isStopping ? 0 : 1 }
     this.#ofEnded = merged([this.#ofEnded, withoutGauges(member.samples), exits])
     if (isStopping) return

@@ -32,6 +32,9 @@ export interface ServeSettings {
   shutdownTimeoutMs: number
 }
 
+/** The options that choose where reviews are answered. */
+export const ADDRESS_FLAGS = { host: '--host', port: '--port' }
+
 /** Throws `CONFIG_INVALID`. */
 export function settingsOf(options: ServeOptions): ServeSettings {
   const { workers, metricsPort, metricsHost } = options

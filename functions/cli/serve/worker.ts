@@ -1,11 +1,12 @@
 import cluster from 'node:cluster'
+import type { Socket } from 'node:net'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/entries/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { ExitCode, Io } from '../common/io.ts'
 import { type BundleAnswer, type BundleQuestion, PrimaryBundles } from './bundles.ts'
 import type { Samples } from './exposition.ts'
-import { type Answering, startInstance } from './instance.ts'
+import { startWorkerInstance, type WorkerInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
 import type { ServeSettings } from './settings.ts'
 
@@ -16,13 +17,17 @@ export const WORKER_VARIABLE = 'COUNTERSIGN_SERVE_WORKER'
 export type ToWorker =
   | { kind: 'start'; deployment: string; settings: ServeSettings; tls: ServerTls | undefined }
   | { kind: 'tls'; tls: ServerTls }
+  | { kind: 'connection' }
+  // It follows each connection, because Node drops that message if the worker is out of file descriptors.
+  | { kind: 'confirm' }
   | { kind: 'samples' }
   | { kind: 'stop' }
   | BundleAnswer
 
 export type FromWorker =
   | { kind: 'waiting' }
-  | { kind: 'listening'; port: number }
+  | { kind: 'ready' }
+  | { kind: 'confirm'; isRefused: boolean }
   | { kind: 'failed'; message: string }
   | { kind: 'samples'; samples: Samples }
   | BundleQuestion
@@ -38,13 +43,18 @@ export async function work(io: Io): Promise<ExitCode> {
   const tell = (message: FromWorker) =>
     new Promise<void>((resolve) => process.send?.(message, () => resolve()))
   const bundles = new PrimaryBundles((question) => void tell(question))
-  let started: Promise<Answering | undefined> | undefined
+  let started: Promise<WorkerInstance | undefined> | undefined
   await new Promise<void>((stop) => {
     const start = async (plan: ToWorker & { kind: 'start' }) => {
       try {
         const deployment = parseDeployment(plan.deployment)
-        const instance = await startInstance({ ...plan, deployment }, io.env, output.log, bundles)
-        await tell({ kind: 'listening', port: instance.port })
+        const instance = await startWorkerInstance(
+          { ...plan, deployment },
+          io.env,
+          output.log,
+          bundles,
+        )
+        await tell({ kind: 'ready' })
         return instance
       } catch (thrown) {
         await tell({ kind: 'failed', message: toAdmissionError(thrown, 'starting').message })
@@ -52,9 +62,23 @@ export async function work(io: Io): Promise<ExitCode> {
         return undefined
       }
     }
-    process.on('message', async (message: ToWorker) => {
+    let isRefused = false
+    const take = async (socket: Socket | undefined) => {
+      const instance = await started
+      if (socket === undefined || instance?.accept(socket)) return
+      isRefused = true
+      socket.destroy()
+    }
+    const confirm = async () => {
+      await started
+      await tell({ kind: 'confirm', isRefused })
+    }
+    process.on('message', async (message: ToWorker, handle) => {
       if (message.kind === 'start') started = start(message)
       else if (message.kind === 'stop') stop()
+      // The primary sends no other kind of handle.
+      else if (message.kind === 'connection') await take(handle as Socket | undefined)
+      else if (message.kind === 'confirm') await confirm()
       else if (message.kind === 'bundle') bundles.receive(message)
       else if (message.kind === 'tls') (await started)?.useTls(message.tls)
       else await tell({ kind: 'samples', samples: (await (await started)?.samples()) ?? {} })
