@@ -71,7 +71,7 @@ spec:
             - --tls-key=/etc/countersign/tls/tls.key
             - --port=8443
             - --metrics-port=9464
-            # One for each core that is requested below.
+            # One for each core that is requested below, and each GiB of the memory limit.
             - --workers=1
           envFrom:
             - secretRef:
