@@ -45,6 +45,12 @@ export const ATTESTATION_BYTES_PER_MS = 1000
 /** Signed payload of a cosign layer, bytes: real ones are under 1 KiB. */
 export const MAX_PAYLOAD_BYTES = MIB
 
+/**
+ * Read past the stated size of a blob, bytes: enough to hash a signature whose size is misstated,
+ * and to see that it is the publisher's fault.
+ */
+export const MAX_BLOB_EXCESS_BYTES = 64 * KIB
+
 /** One layer annotation, bytes. */
 export const MAX_LAYER_ANNOTATION_BYTES = 64 * KIB
 

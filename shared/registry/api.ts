@@ -1,6 +1,6 @@
 import { assertDigest, type Bytes, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import { MAX_MANIFEST_BYTES } from '../limits/registry.ts'
+import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { AddressPolicy } from './address.ts'
 import type { SessionAuth } from './auth.ts'
 import { type Detour, followDetour } from './detour.ts'
@@ -11,8 +11,9 @@ import {
   type GuardedRequest,
   type GuardedResponse,
 } from './fetch.ts'
+import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, OCI_INDEX, readManifest } from './manifest.ts'
-import { distinct, entriesUnderTag, listReferrers } from './referrers.ts'
+import { distinct, doubtAbout, entriesUnderTag, listReferrers } from './referrers.ts'
 import type { BreakerTarget } from './silence.ts'
 import type { Descriptor, Manifest, Referrers, Repository } from './types.ts'
 
@@ -74,7 +75,13 @@ export class RegistryApi {
       throw new AdmissionError('REGISTRY_TOO_LARGE', `${what}: ${size} of ${maxBytes} bytes`)
     }
     const url = this.#urlOf(repository, `blobs/${digest}`)
-    const response = await this.#get(repository, { url, maxBytes: size })
+    // Only its hash tells a blob whose size was misstated by its publisher from a proxy's page.
+    const request = { url, maxBytes: size + MAX_BLOB_EXCESS_BYTES }
+    const response = await this.#get(repository, request).catch((cause: unknown) => {
+      if (!(cause instanceof AdmissionError) || cause.code !== 'REGISTRY_TOO_LARGE') throw cause
+      const message = `${what}: answered far more than its ${size} bytes`
+      throw new AdmissionError('REGISTRY_DIGEST_MISMATCH', message, { cause })
+    })
     if (response.status === 404) throw notFound(repository, `blob ${digest} does not exist`)
     assertOk(response, what)
     await assertDigest(response.body, digest, what)
@@ -91,7 +98,10 @@ export class RegistryApi {
     const listed = await listReferrers(url, async (page) => {
       const request = { url: page, accept: OCI_INDEX, maxBytes: MAX_MANIFEST_BYTES }
       const response = await this.#get(repository, { ...request, staysOnOrigin: page === url })
-      if (response.leavesTo === undefined) return response
+      if (response.leavesTo === undefined) {
+        detour = { doubt: doubtAbout(response) }
+        return response
+      }
       detour = await followDetour(response.leavesTo, digest, (request) =>
         this.#fetch(repository, request),
       )
@@ -119,18 +129,20 @@ export class RegistryApi {
     const response = await this.#getManifest(repository, reference)
     if (response === undefined) return undefined
     const what = manifestName(repository, reference)
-    if (isDigest(reference)) await assertDigest(response.body, reference, what)
     return readManifest(response.body, response.headers.get('content-type'), what)
   }
 
-  /** The unchecked bytes under a tag or digest, or undefined for a 404. */
+  /** The bytes under a tag or digest, whole but not yet read, or undefined for a 404. */
   async #getManifest(
     repository: Repository,
     reference: string,
   ): Promise<GuardedResponse | undefined> {
     const response = await this.#get(repository, this.#manifestRequest(repository, reference))
     if (response.status === 404) return undefined
-    assertOk(response, manifestName(repository, reference))
+    const what = manifestName(repository, reference)
+    assertOk(response, what)
+    if (isDigest(reference)) await assertDigest(response.body, reference, what)
+    else await assertIntact(response, what)
     return response
   }
 

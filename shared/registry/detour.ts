@@ -2,14 +2,14 @@ import { AdmissionError, type ErrorCode } from '../errors.ts'
 import { DETOUR_TIMEOUT_MS, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { GuardedRequest, GuardedResponse } from './fetch.ts'
 import { OCI_INDEX } from './manifest.ts'
-import { hasNoApi } from './referrers.ts'
+import { doubtAbout, hasNoApi } from './referrers.ts'
 
 /** What came of a redirect that led a request for referrers away from the registry. */
 export interface Detour {
   /** The first page of the list. Without it, the fallback tag decides. */
   page?: GuardedResponse
   /** A fault that may hide a list. It stands unless there is a fallback tag. */
-  doubt?: AdmissionError
+  doubt?: AdmissionError | undefined
 }
 
 /** Faults of the other host. The request's own deadline and bounds are not among them. */
@@ -35,7 +35,7 @@ export async function followDetour(
   const request = { url, accept: OCI_INDEX, maxBytes: MAX_MANIFEST_BYTES }
   try {
     const page = await fetch(isApi ? request : { ...request, onceWithinMs: DETOUR_TIMEOUT_MS })
-    if (hasNoApi(page)) return {}
+    if (hasNoApi(page)) return isApi ? { doubt: doubtAbout(page) } : {}
     if (page.status === 200) return { page }
     const said = `GET ${url.host}${path}: answered ${page.status}`
     return isApi ? { doubt: new AdmissionError('REGISTRY_UNREACHABLE', said) } : {}

@@ -45,7 +45,9 @@ export function descriptorInHeaders(headers: FetchHeaders): Descriptor | undefin
   const size = Number(headers.get('content-length'))
   const isPlain = (headers.get('content-encoding') ?? 'identity') === 'identity'
   const hasSize = isPlain && Number.isInteger(size) && size > 0 && size <= MAX_MANIFEST_BYTES
-  return hasSize && isKnown(mediaType) && isDigest(digest) ? { mediaType, digest, size } : undefined
+  return hasSize && isManifestType(mediaType) && isDigest(digest)
+    ? { mediaType, digest, size }
+    : undefined
 }
 
 /**
@@ -85,15 +87,16 @@ export function essenceOf(contentType: string | null): string {
 function mediaTypeOf(json: RegistryObject, contentType: string | null, what: string): string {
   const sent = essenceOf(contentType)
   const stated = field(json, 'mediaType') ?? sent
-  if (typeof stated !== 'string' || !isKnown(stated)) {
+  if (typeof stated !== 'string' || !isManifestType(stated)) {
     throw invalid(`${what}: not a manifest or index of OCI or Docker v2`)
   }
-  if (isKnown(sent) && sent !== stated) throw invalid(`${what}: says ${stated}, sent as ${sent}`)
+  if (isManifestType(sent) && sent !== stated)
+    throw invalid(`${what}: says ${stated}, sent as ${sent}`)
   return stated
 }
 
 /** True for the media type of an index or manifest of OCI or Docker v2. */
-function isKnown(mediaType: string): boolean {
+export function isManifestType(mediaType: string): boolean {
   return INDEXES.includes(mediaType) || MANIFESTS.includes(mediaType)
 }
 

@@ -1,6 +1,7 @@
 import { AdmissionError } from '../errors.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
 import { errorCodeOf, type GuardedResponse } from './fetch.ts'
+import { brokenAnswer, objectIn } from './intact.ts'
 import { field, parseJsonObject } from './json-object.ts'
 import { nextPage } from './link.ts'
 import { descriptorsOf, essenceOf, OCI_INDEX } from './manifest.ts'
@@ -81,14 +82,25 @@ function readPage(response: GuardedResponse, what: string): readonly Descriptor[
   if (response.status !== 200) {
     throw unreadable(`${what}: answered ${response.status}${errorCodeOf(response)}`)
   }
-  try {
-    const index = parseJsonObject(response.body, what)
-    // Some registries write an empty list as null.
-    if (Array.isArray(field(index, 'manifests') ?? [])) return descriptorsOf(index)
-  } catch (cause) {
-    throw unreadable(`${what}: answered no list`, cause)
-  }
-  throw unreadable(`${what}: answered no list`)
+  const index = objectIn(response)
+  // Some registries write an empty list as null.
+  if (index !== undefined && Array.isArray(field(index, 'manifests') ?? []))
+    return descriptorsOf(index)
+  throw brokenAnswer(response, what, 'list')
+}
+
+/**
+ * The error for a 200 that holds no list. A web UI that answers every unknown path looks like a
+ * proxy's error page, so only a fallback tag shows that the registry has no referrers API.
+ */
+export function doubtAbout(response: GuardedResponse): AdmissionError | undefined {
+  if (response.status !== 200 || !hasNoApi(response)) return undefined
+  if (field(objectIn(response) ?? {}, 'manifests') !== undefined) return undefined
+  return brokenAnswer(
+    response,
+    `GET ${response.url.host}${response.url.pathname}`.slice(0, 500),
+    'list',
+  )
 }
 
 /**
@@ -100,6 +112,6 @@ export function hasNoApi(response: GuardedResponse): boolean {
   return response.status === 200 && essenceOf(response.headers.get('content-type')) !== OCI_INDEX
 }
 
-function unreadable(message: string, cause?: unknown): AdmissionError {
-  return new AdmissionError('REGISTRY_UNREACHABLE', message, { cause })
+function unreadable(message: string): AdmissionError {
+  return new AdmissionError('REGISTRY_UNREACHABLE', message)
 }

@@ -7,7 +7,8 @@ import {
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
-import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
+import { brokenAnswer, objectIn } from './intact.ts'
+import { field, type RegistryObject } from './json-object.ts'
 import type { BreakerTarget } from './silence.ts'
 
 /** A request to a token service. The scope is ours, never the challenge's. */
@@ -25,8 +26,8 @@ export interface TokenRequest {
 
 /**
  * A token and when to stop using it (epoch milliseconds). Throws `REGISTRY_UNAUTHORIZED` for any
- * status but 200, `REGISTRY_RESPONSE_INVALID` when the token is missing or not a valid header
- * value.
+ * status but 200, `REGISTRY_UNREACHABLE` for an answer that is no JSON object, and
+ * `REGISTRY_RESPONSE_INVALID` when the token is missing or not a valid header value.
  */
 export async function fetchToken(
   request: TokenRequest,
@@ -42,7 +43,8 @@ export async function fetchToken(
     const said = `${status}${errorCodeOf(response)}`
     throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${said}`)
   }
-  const body = parseJsonObject(response.body, what)
+  const body = objectIn(response)
+  if (body === undefined) throw brokenAnswer(response, what, 'token')
   const token = field(body, 'token') ?? field(body, 'access_token')
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) {
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: answered without a token`)

@@ -16,6 +16,7 @@ export function outage({ code, message }: AdmissionError, image: string): string
   const registry = () => apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
   if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} throttles: `
+  if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a broken answer: `
   const isLate = code === 'DEADLINE_EXCEEDED' && message.includes(` ${registry()}/`)
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { pushImage, pushMultiArchImage } from '#functions/local/publish/image.ts'
 import {
-  describe as describeBytes,
   OCI_INDEX,
   OCI_MANIFEST,
   pushBlob,
@@ -115,14 +114,12 @@ describe('content that is not what was asked for', () => {
     )
   })
 
-  test('other bytes for a tag have another digest: the header that claims the old one proves nothing', async () => {
+  test('other bytes for a tag than its header claims are refused', async () => {
     const registry = await start()
-    const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
+    await pushImage(target(registry), { text: 'one', tag: 'v1' })
     registry.faults.add({ kind: 'wrong-bytes' })
     const session = client([registry]).session(never())
-    const manifest = await session.manifest(app(registry), 'v1')
-    expect(manifest?.descriptor.digest).not.toBe(image.digest)
-    expect(manifest?.descriptor.digest).toBe(describeBytes(manifest!.bytes, OCI_MANIFEST).digest)
+    expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe('REGISTRY_DIGEST_MISMATCH')
   })
 
   test.each([
@@ -136,7 +133,7 @@ describe('content that is not what was asked for', () => {
     {
       name: 'a blob longer than its descriptor is refused',
       change: { size: 4 },
-      code: 'REGISTRY_TOO_LARGE',
+      code: 'REGISTRY_RESPONSE_INVALID',
     },
     {
       name: 'a blob shorter than its descriptor is refused',
@@ -228,7 +225,7 @@ describe('content that is not what was asked for', () => {
     { name: 'a string is refused', body: 'manifest' },
     { name: 'null is refused', body: null },
     { name: 'HTML is refused', bytes: '<html>' },
-    { name: 'nothing is refused', bytes: '' },
+    { name: 'nothing is a fault of the registry', bytes: '', code: 'REGISTRY_UNREACHABLE' },
     { name: 'cut JSON is refused', bytes: '{"layers":[' },
     { name: 'a byte order mark is refused', bytes: `\ufeff${JSON.stringify(manifest)}` },
     {

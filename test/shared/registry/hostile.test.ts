@@ -1,8 +1,14 @@
+import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { pushImage } from '#functions/local/publish/image.ts'
 import { pushBlob } from '#functions/local/publish/push.ts'
 import type { RegistryFault } from '#functions/local/registry/faults.ts'
-import { MAX_ERROR_BYTES, MAX_MANIFEST_BYTES, MAX_SESSION_BYTES } from '#shared/limits/registry.ts'
+import {
+  MAX_BLOB_EXCESS_BYTES,
+  MAX_ERROR_BYTES,
+  MAX_MANIFEST_BYTES,
+  MAX_SESSION_BYTES,
+} from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { app, client, codeOf, never, paths, start, target } from './setup.ts'
@@ -239,13 +245,14 @@ describe('memory', () => {
     expect(seen.cancelled).toBe(true)
   })
 
-  test('a blob is read to the size of its descriptor', async () => {
+  test('a blob is read little past the size of its descriptor', async () => {
     const { body, seen } = endlessBody()
     const session = answeredBy(async () => new Response(body)).session(never())
     const digest = `sha256:${'0'.repeat(64)}`
     const blob = session.blob(place, { mediaType: 'x', digest, size: 10 }, 100)
-    expect(await codeOf(blob)).toBe('REGISTRY_TOO_LARGE')
-    expect(seen).toEqual({ bytes: CHUNK.length, cancelled: true })
+    expect(await codeOf(blob)).toBe('REGISTRY_DIGEST_MISMATCH')
+    expect(seen.bytes).toBeLessThanOrEqual(10 + MAX_BLOB_EXCESS_BYTES + CHUNK.length)
+    expect(seen.cancelled).toBe(true)
   })
 
   test('of what is announced too large nothing is read', async () => {
@@ -473,10 +480,11 @@ describe('a registry that sends as much as it may', () => {
     const answered = (count: number, padding = '') => {
       const layers = `[${`${item},`.repeat(count)}"${padding}"]`
       const body = `{"mediaType":"${mediaType}","layers":${layers}}`
+      const digest = `sha256:${createHash('sha256').update(body).digest('hex')}`
       return codeOf(
         answeredBy(async () => new Response(body))
           .session(never())
-          .manifest(place, 'v1'),
+          .manifest(place, digest),
       )
     }
     expect(await answered(400)).toBe('no error')

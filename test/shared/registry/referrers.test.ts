@@ -40,7 +40,7 @@ const NO_INDEX: { name: string; fault: RegistryFault; code?: string }[] = [
   { name: 'cuts the connection', fault: { kind: 'down' }, code: 'REGISTRY_UNREACHABLE' },
   { name: 'redirects for ever', fault: { kind: 'redirect-loop' }, code: 'REGISTRY_UNREACHABLE' },
   { name: 'has no such page', fault: status(404) },
-  { name: 'shows a page', fault: status(200) },
+  { name: 'shows a page', fault: status(200), code: 'REGISTRY_UNREACHABLE' },
 ]
 
 describe('referrers that are redirected to a web page', () => {

@@ -129,7 +129,7 @@ describe('image.GetMetadata', () => {
     {
       name: 'whose config has a negative size',
       push: () => pushConfig('bad', '{}', { size: -1 }),
-      problem: 'more than -1 bytes',
+      problem: 'not -1 bytes',
     },
     {
       name: 'whose config descriptor is incomplete',

@@ -227,7 +227,7 @@ describe('a signature under the .sig tag does not count when', () => {
     {
       name: 'states a size that is wrong',
       change: (layer) => ({ ...layer, size: 10 }),
-      detail: /: more than 10 bytes$/,
+      detail: /: not 10 bytes$/,
     },
     {
       name: 'states a negative size',

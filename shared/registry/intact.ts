@@ -1,0 +1,46 @@
+import { assertDigest, isDigest } from '../bytes.ts'
+import { AdmissionError } from '../errors.ts'
+import type { GuardedResponse } from './fetch.ts'
+import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
+import { essenceOf, isManifestType } from './manifest.ts'
+
+/**
+ * Throws unless the answer holds what is stored under a tag, whole. Only then may a fault in it be
+ * blamed on whoever pushed it. Without a digest to compare, it has to be a JSON object that is sent
+ * as a manifest or names its schema: registries store nothing else under a tag.
+ */
+export async function assertIntact(response: GuardedResponse, what: string): Promise<void> {
+  const { body, headers } = response
+  if (body.length === 0) throw brokenAnswer(response, what, 'manifest')
+  const digest = headers.get('docker-content-digest') ?? ''
+  if (isDigest(digest)) return assertDigest(body, digest, what)
+  const json = objectIn(response)
+  const isManifest =
+    json !== undefined &&
+    (isManifestType(essenceOf(headers.get('content-type'))) ||
+      field(json, 'schemaVersion') !== undefined ||
+      field(json, 'mediaType') !== undefined)
+  if (!isManifest) throw brokenAnswer(response, what, 'manifest')
+}
+
+/** The JSON object of an answer, or undefined if it holds none. */
+export function objectIn({ body }: GuardedResponse): RegistryObject | undefined {
+  try {
+    return parseJsonObject(body, 'answer')
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return undefined
+    throw thrown
+  }
+}
+
+/** The error for a 200 that does not hold what was asked for. Its text could be anybody's, so none is quoted. */
+export function brokenAnswer(
+  { body, headers }: GuardedResponse,
+  what: string,
+  expected: string,
+): AdmissionError {
+  const isPage = essenceOf(headers.get('content-type')) === 'text/html'
+  const found = isPage ? 'an HTML page' : `${body.length} bytes`
+  const message = `${what}: answered no ${expected} but ${found}, cut off or from a proxy`
+  return new AdmissionError('REGISTRY_UNREACHABLE', message)
+}
