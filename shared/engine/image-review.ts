@@ -10,6 +10,7 @@ import { evaluateAll, type Finding } from './evaluation.ts'
 import type { Inquiry } from './facts/inquiry.ts'
 import { CallLedger } from './facts/ledger.ts'
 import type { Isolate } from './isolate.ts'
+import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
@@ -97,7 +98,8 @@ async function findingsOf(
   const { policies, exemptions, findings } = applied
   const ledger = new CallLedger(new FactSet(), { isSealed: () => false })
   const evaluated = await evaluateAll(policies, view, { ledger, inquiry, exemptions })
-  return requireEvidence([...findings, ...evaluated], view, ledger)
+  const found = requireEvidence([...findings, ...evaluated], view, ledger)
+  return withDecidingReasons(found, { view, ledger, exemptions })
 }
 
 /** Why the review cannot be decided; undefined when it can. */

@@ -23,6 +23,7 @@ import { withEarlierWebhooks } from './hand-over/record.ts'
 import { sealFindings } from './hand-over/seal.ts'
 import type { EngineRun, Isolate } from './isolate.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
+import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { toRecord, toResults, unpinnedWarnings, warningsOf } from './messages/reporting.ts'
 import {
@@ -106,7 +107,7 @@ async function pinAndSeal(original: RequestView, run: EngineRun): Promise<Engine
   const found = requireEvidence([...applied.findings, ...evaluated], view, ledger)
   const findings = withFirstOutageMessage(
     opened,
-    withPinningFailures(found, pinning.failures),
+    withPinningFailures(withDecidingReasons(found, { view, ledger, exemptions }), pinning.failures),
     options,
   )
   const { silent } = inquiry

@@ -102,7 +102,16 @@ async function judge(
   const found = requireEvidence([...settled, ...missing, ...evaluated], view, ledger)
   if (found.every(({ status }) => status === 'pass')) return verdictOn(found, inquiry, handOver.use)
   const { explain } = await import('./messages/explain.ts')
-  const findings = await explain(found, { request, call, options, handOver, inquiry })
+  const findings = await explain(found, {
+    request,
+    call,
+    options,
+    handOver,
+    inquiry,
+    view,
+    ledger,
+    exemptions,
+  })
   if (isNew) return verdictOn(findings, inquiry, handOver.use)
   const { markPreexisting } = await import('./existing/preexisting.ts')
   const preexisting = { ledger, inquiry, now: options.now, enabled: call.exceptions }

@@ -119,3 +119,9 @@ export const MAX_REFERENCE_CHARS = 800
  * connection. Long enough for the caller to read the answer. Milliseconds.
  */
 export const UNREAD_BODY_MS = 500
+
+/**
+ * Images for which a failed policy is evaluated again, to tell which of them are at fault: more than
+ * real Pods have, and few enough that a denial stays cheap.
+ */
+export const MAX_RETRIED_IMAGES = 32

@@ -54,6 +54,7 @@ export class CallLedger {
   #count = 0
   #rare: RareCalls | undefined
   #wantsRare = false
+  #isPeeking = false
 
   constructor(facts: FactSet, options: LedgerOptions) {
     this.#facts = facts
@@ -120,6 +121,16 @@ export class CallLedger {
     const [image, attestors] = call.args
     if (typeof image !== 'string') return failure(`${call.name}: the image is not a string`)
     return this.#countFor(call.name, { policy, image }, attestors, pass)
+  }
+
+  /** Answers as `answer` does, but queues no question and notes no evidence. */
+  peek(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
+    this.#isPeeking = true
+    try {
+      return this.answer(policy, call, pass)
+    } finally {
+      this.#isPeeking = false
+    }
   }
 
   #countFor(
@@ -207,7 +218,7 @@ export class CallLedger {
    * round.
    */
   #ask(key: string, question: Question): 'pending' | 'too many' {
-    if (this.#pending.has(key)) return 'pending'
+    if (this.#isPeeking || this.#pending.has(key)) return 'pending'
     if (this.#count >= MAX_HOST_CALLS) return 'too many'
     this.#count++
     this.#pending.set(key, question)
@@ -219,7 +230,7 @@ export class CallLedger {
    * withdrawn.
    */
   #record(image: string, found: readonly AnswerState[]): void {
-    if (found.length === 0) return
+    if (found.length === 0 || this.#isPeeking) return
     this.#attempted.add(image)
     if (found.some(isGood)) this.#verified.add(image)
   }

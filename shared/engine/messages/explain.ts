@@ -10,6 +10,7 @@ import { recordKey } from '../hand-over/record-key.ts'
 import type { EngineOptions } from '../isolate.ts'
 import type { PinningFailure } from '../pinning.ts'
 import type { EngineCall } from '../types.ts'
+import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
 import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
@@ -45,7 +46,7 @@ export function withFirstOutageMessage(
 }
 
 /** What the validate phase knows beside its findings. */
-export interface Circumstances {
+export interface Circumstances extends Evaluated {
   request: AdmissionRequest
   call: EngineCall
   options: EngineOptions
@@ -67,7 +68,7 @@ export async function explain(
     ? await whyUnsealed(known)
     : undefined
   return Promise.all(
-    withFirstOutageMessage(handOver, findings, options).map(
+    withFirstOutageMessage(handOver, withDecidingReasons(findings, known), options).map(
       (finding): Finding | Promise<Finding> => {
         if (!lacksHandOver(finding)) return finding
         const { status, message } =
