@@ -48,7 +48,7 @@ export function verifyCommand(cli: Cli): Command {
       ),
     )
     .option('--attestor <name>', 'verify against this attestor only')
-    .option('--any', 'one attestor that verifies is enough; without it all of them have to')
+    .option('--any', 'one attestor that verifies is enough, even if the policy wants more')
     .addOption(plainHttpOption())
     .option('--region <name>', 'KMS region of references without one (default: $AWS_REGION)')
     .option('--kms-endpoint <url...>', 'endpoints that awskms:// references may name')
@@ -131,7 +131,8 @@ function notesOn(attestor: Attestor): string[] {
 const HELP = `
 Of a folder, only the policies whose matchImageReferences match the image are asked. Each attestor
 is asked for what its policy's expressions ask of it: a signature, attestations or both. Its
-validations are evaluated too, unless they need a request.
+validations decide which attestors have to verify, as at admission. Where a validation needs a
+request, every attestor that it asks for has to.
 
 Registry logins come from the config, then from $DOCKER_CONFIG/config.json or ~/.docker/config.json.
 Policies that name no trusted root use Sigstore's public-good instance, as it came with this program

@@ -5,13 +5,15 @@ import { matchesImage } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, type PolicyAttestor, policyKey } from '#shared/policy/types.ts'
 import type { Attestation, Attestor } from '#shared/signature/types.ts'
-import { podWith, withImageValidations } from './validations.ts'
+import { podWith, type SplitPolicy, splitValidations } from './validations.ts'
 
 /** One verification: an attestor's signature of the image, or its attestation. */
 export interface Check {
   policy?: CompiledPolicy
   attestor: Attestor
   attestation?: Attestation
+  /** The policy's validations say whether this one has to verify. */
+  isLeftToPolicy?: true
 }
 
 /** What an image has to pass. */
@@ -48,9 +50,25 @@ export async function demandsOf(all: readonly CompiledPolicy[], choice: Choice):
     throw invalid(
       `${where} has no attestor${policies.length < named.length ? ` for ${image}` : ''}`,
     )
-  const validations =
-    wanted === undefined ? policies.flatMap((each) => withImageValidations(each, warn)) : []
-  return { checks, validations }
+  if (wanted !== undefined) return { checks, validations: [] }
+  const split = new Map<CompiledPolicy | undefined, SplitPolicy>()
+  for (const policy of policies) split.set(policy, splitValidations(policy, warn))
+  return {
+    checks: checks.map((check) =>
+      isEvaluated(check, split.get(check.policy)) ? { ...check, isLeftToPolicy: true } : check,
+    ),
+    validations: [...split.values()].flatMap(({ evaluable }) => evaluable ?? []),
+  }
+}
+
+/** False for a check that a validation may ask for which is not evaluated. */
+function isEvaluated({ attestor, attestation }: Check, split: SplitPolicy | undefined): boolean {
+  return (
+    split?.evaluable !== undefined &&
+    !split.unevaluated.some(
+      (call) => call.attestor === attestor.name && call.attestation?.name === attestation?.name,
+    )
+  )
 }
 
 /** A policy that the user singled out is asked even about another image, such as a local build. */

@@ -2,11 +2,11 @@ import type { Live } from '#shared/engine/facts/types.ts'
 import { createIsolate } from '#shared/engine/isolate.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
-import { readsContent } from '#shared/policy/analysis/evidence.ts'
-import { policyKey } from '#shared/policy/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
 import type { Check, Demands } from './demands.ts'
-import { type ImageReport, toAttestorReport, type ValidationReport, verdictOf } from './report.ts'
+import { judgeByAny, judgeByPolicies } from './judge.ts'
+import { type ImageReport, toAttestorReport, verdictOf } from './report.ts'
 import { evaluateOnImage } from './validations.ts'
 
 export interface ExamineOptions {
@@ -20,12 +20,6 @@ export interface ExamineOptions {
 /** Deadline for the whole verification, milliseconds: a large SBOM on a slow line. */
 const TIMEOUT_MS = 120_000
 const CLUSTER = 'command-line'
-const STATUSES = {
-  pass: 'verified',
-  skip: 'verified',
-  fail: 'rejected',
-  error: 'inconclusive',
-} as const
 
 /** Makes every check, and then evaluates the validations. Never throws. */
 export async function examineImage(
@@ -45,16 +39,16 @@ export async function examineImage(
     const reason = toAdmissionError(thrown, `resolving ${reference.text}`).message
     return { image: reference.text, verdict: 'inconclusive', reason, attestors: [] }
   }
-  const reports = await Promise.all(
+  const found = await Promise.all(
     checks.map(async (check) => {
       const { attestor, attestation } = check
       // No verdict passes from one login to another: the checks all begin before any is cached, and
       // the validations have another scope.
       const context = { cluster: `${CLUSTER} checks`, registry: sessionOf(check), signal }
-      const found = await (attestation === undefined
+      const verification = await (attestation === undefined
         ? verifier.verifyImage(image, attestor, context)
         : verifier.verifyAttestation(image, attestation, attestor, context))
-      return toAttestorReport(check, found)
+      return toAttestorReport(check, verification)
     }),
   )
   const { digest } = image.descriptor
@@ -66,18 +60,10 @@ export async function examineImage(
     signal,
   })
   const pinned = reference.digest === undefined ? `${reference.text}@${digest}` : reference.text
-  // A policy that only counts signatures may still deny an image that has them all, such as one by
-  // a revoked key. Otherwise its validations would repeat what the attestors say.
-  const isSigned = verdictOf(reports, [], options.any).verdict === 'verified'
-  const asked = policies.filter((policy) => isSigned || readsContent(policy))
-  const validations: ValidationReport[] = []
-  for (const { prepared, status, message } of await evaluateOnImage(asked, pinned, inquiry)) {
-    const report = { policy: policyKey(prepared.policy), status: STATUSES[status], detail: message }
-    if (readsContent(prepared.policy)) validations.push(report)
-    else if (report.status === 'verified') continue
-    else if (!options.any) validations.push(report)
-    else options.warn(`policy ${report.policy} asks for more than --any does: ${message}`)
-  }
+  const evaluate = (asked: readonly CompiledPolicy[]) => evaluateOnImage(asked, pinned, inquiry)
+  const { reports, validations } = options.any
+    ? await judgeByAny(found, policies, evaluate, options.warn)
+    : judgeByPolicies(checks, found, await evaluate(policies))
   const attestations = reports.filter(({ attestation }) => attestation !== undefined)
   return {
     image: reference.text,

@@ -22,6 +22,8 @@ export interface AttestorReport extends Partial<SignerIdentity> {
   key: string
   status: Status
   detail: string
+  /** Present if it did not verify and that has no part in the verdict, as during a key rotation. */
+  decides?: false
   /** The location of the attestation whose payload policies read. */
   newest?: string
   signatures: readonly Candidate[]
@@ -71,7 +73,7 @@ export function toAttestorReport(
 }
 
 /**
- * All parts have to verify, in three-valued logic: inconclusive only if that could change the
+ * All deciding parts have to verify, in three-valued logic: inconclusive only if that could change the
  * verdict. With `any`, one attestor is enough for the signature, and one for each type of attestation.
  */
 export function verdictOf(
@@ -83,7 +85,7 @@ export function verdictOf(
     (a, b) => Number(a !== undefined) - Number(b !== undefined),
   )
   const parts = types.flatMap((type) => {
-    const own = reports.filter((each) => each.type === type)
+    const own = reports.filter((each) => each.type === type && each.decides !== false)
     return any ? (first(own, ['verified', 'inconclusive', 'rejected']) ?? []) : own
   })
   const failed = first([...parts, ...validations], ['rejected', 'inconclusive'])

@@ -44,7 +44,8 @@ function attestorLines(io: Io, report: AttestorReport): string[] {
   // The reason for each signature is listed below, so the summary omits it.
   const counted = `none of ${signatures.length} ${attestation === undefined ? 'signatures' : 'attestations'} counts`
   const summary = status === 'rejected' && signatures.length > 0 ? counted : detail
-  const lines = [`${word(io, status)}  ${bold(name)}  ${dim(key)}${what}`, `  ${summary}`]
+  const aside = report.decides === false ? dim('  (does not decide)') : ''
+  const lines = [`${word(io, status)}  ${bold(name)}  ${dim(key)}${what}${aside}`, `  ${summary}`]
   const mark = (isRight: boolean) => (isRight ? green('✓') : red('✗'))
   for (const { source, location, verified, detail: said, checks = [] } of signatures) {
     lines.push(

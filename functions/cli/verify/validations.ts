@@ -1,8 +1,11 @@
+import { allChainsOf } from '#shared/cel/chains.ts'
 import { evaluateAll, type Finding } from '#shared/engine/evaluation.ts'
 import type { Inquiry } from '#shared/engine/facts/inquiry.ts'
 import { CallLedger } from '#shared/engine/facts/ledger.ts'
+import { withDecidingReasons } from '#shared/engine/messages/deciding-reasons.ts'
 import { FactSet } from '#shared/outcome/facts.ts'
 import { Dependencies } from '#shared/policy/analysis/dependencies.ts'
+import { callsOf, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
 import { findVolumeCoverage, readsOnlyVolumes } from '#shared/policy/analysis/image-volumes.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type RequestView, viewOf } from '#shared/policy/request-view.ts'
@@ -19,11 +22,19 @@ const OF_A_REQUEST = [
   'globalContext',
 ]
 
-/** The policy with only the validations that an image alone decides; none if that leaves none. */
-export function withImageValidations(
+/** A policy's validations, by whether an image alone decides them. */
+export interface SplitPolicy {
+  /** The policy with only those that it does; absent if there are none. */
+  evaluable?: CompiledPolicy
+  /** The verifications that the others may ask for. */
+  unevaluated: readonly EvidenceCall[]
+}
+
+/** Splits a policy, with a note on each validation that needs a request. */
+export function splitValidations(
   policy: CompiledPolicy,
   warn: (note: string) => void,
-): CompiledPolicy[] {
+): SplitPolicy {
   // A policy's own extractors take the images from the object. If they only add its volumes to its
   // containers, a Pod with the image in a container still decides.
   const isPodEnough =
@@ -40,12 +51,20 @@ export function withImageValidations(
       )
     return needs === ''
   })
+  const others = policy.validations.filter((each) => !validations.includes(each))
+  const readsVariables = others.some(
+    ({ expression }) => allChainsOf(expression.ast, 'variables').length > 0,
+  )
+  const variables = readsVariables ? policy.variables : []
   const images = isPodEnough ? policy.images : []
   const bare = { matchImageReferences: [], images, auditAnnotations: [], exceptions: [] }
-  return validations.length === 0 ? [] : [{ ...policy, ...bare, validations }]
+  return {
+    ...(validations.length > 0 && { evaluable: { ...policy, ...bare, validations } }),
+    unevaluated: callsOf({ ...policy, variables, validations: others }),
+  }
 }
 
-/** Has the engine evaluate policies from `withImageValidations` on a Pod with this pinned image. */
+/** Has the engine evaluate policies from `splitValidations` on a Pod with this pinned image. */
 export async function evaluateOnImage(
   policies: readonly CompiledPolicy[],
   image: string,
@@ -55,7 +74,9 @@ export async function evaluateOnImage(
     policies.map(async (each) => preparePolicy(each, await loadRuntime(each))),
   )
   const ledger = new CallLedger(new FactSet(), { isSealed: () => false })
-  return evaluateAll(prepared, podWith(image), { ledger, inquiry, exemptions: new Map() })
+  const [view, exemptions] = [podWith(image), new Map()]
+  const findings = await evaluateAll(prepared, view, { ledger, inquiry, exemptions })
+  return withDecidingReasons(findings, { view, ledger, exemptions })
 }
 
 /** The creation of a Pod that has nothing but this image. */

@@ -22,12 +22,13 @@ let folder: string
 let registry: LocalRegistry
 
 const SIGNED = 'images.containers.all(i, verifyImageSignatures(i, [attestors.ours]) > 0)'
+const EITHER = SIGNED.replace('attestors.ours', 'attestors.ours, attestors.theirs')
 const SCANNED =
   'images.containers.all(i, verifyAttestationSignatures(i, attestations.scan, variables.scanners) > 0)'
 const CLEAN =
   'images.containers.all(i, extractPayload(i, attestations.scan).predicate.critical == 0)'
 
-function policy(name: string, glob: string, expressions: readonly string[]): object {
+function policy(name: string, glob: string, expressions: readonly string[], more = {}): object {
   const attestor = (whose: string) => ({
     name: whose,
     cosign: {
@@ -53,6 +54,7 @@ function policy(name: string, glob: string, expressions: readonly string[]): obj
         expression,
         message: 'not as it should be',
       })),
+      ...more,
     },
   }
 }
@@ -80,6 +82,18 @@ beforeAll(async () => {
     'policies/revoked.json': policy('revoked', 'revoked/*', [
       SIGNED,
       SIGNED.replace('ours', 'theirs').replace('> 0', '== 0'),
+    ]),
+    'policies/either.json': policy('either', 'either/*', [EITHER]),
+    'policies/both.json': policy('both', 'both/*', [EITHER.replace('> 0', '== 2')]),
+    'policies/volumes.json': policy('volumes', 'volumes/*', [EITHER], {
+      images: [{ name: 'volumes', expression: 'object.spec.?volumes.orValue([]).map(v, v.name)' }],
+    }),
+    'policies/asking.json': policy('asking', 'asking/*', [
+      SIGNED,
+      `request.namespace == "lab" || ${SIGNED.replace('ours', 'theirs')}`,
+    ]),
+    'policies/init.json': policy('init', 'init/*', [
+      SIGNED.replace('containers', 'initContainers'),
     ]),
     'policies/named.json': policy('named', 'named/*', [
       SIGNED,
@@ -117,6 +131,10 @@ beforeAll(async () => {
   await push('shop/api', [ours])
   await push('shop/wrong', [theirs])
   await push('revoked/api', [ours, theirs])
+  for (const name of ['either', 'both', 'volumes', 'revoked', 'asking'])
+    await push(`${name}/old`, [ours])
+  await push('either/new', [theirs])
+  for (const name of ['either', 'init']) await push(`${name}/unsigned`, [])
   await push('named/debug', [ours])
   await push('team/api', [theirs])
   await push('local/api', [ours, keylessSigner(sigstore), localSigner(expired.keys.privateKey)])
@@ -150,6 +168,23 @@ describe('verify asks what admission asks', () => {
       [each.policy, each.attestor, each.attestation ?? []].flat().join('/'),
     )
     expect([rest.verdict, names]).toEqual([verdict, asked])
+  })
+
+  test.each([
+    { image: 'either/old', code: 0, aside: ['theirs'] },
+    { image: 'either/new', code: 0, aside: ['ours'] },
+    { image: 'either/unsigned', code: 1, aside: [] },
+    { image: 'both/old', code: 1, aside: [] },
+    { image: 'volumes/old', code: 0, aside: ['theirs'] },
+    { image: 'revoked/old', code: 0, aside: ['theirs'] },
+    { image: 'asking/old', code: 1, aside: [] },
+    { image: 'init/unsigned', code: 1, aside: [] },
+  ])('the policy says which attestors $image needs', async ({ image, ...expected }) => {
+    const { code, out } = await verify(`@${image}`)
+    const aside = [...out.matchAll(/\/(\w+) {2}PEM {2}\(does not decide\)/g)].map(
+      ([, name]) => name,
+    )
+    expect({ code, aside }).toEqual(expected)
   })
 
   test.each(['revoked/api', 'named/debug'])(

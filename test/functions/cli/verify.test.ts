@@ -153,11 +153,11 @@ describe('verify', () => {
       verdict: 'verified',
     },
     {
-      name: 'a signature of one of two attestors',
+      name: 'a signature of one of two attestors, which is enough for the policy',
       repository: 'released',
       args: byPolicy,
-      code: 1,
-      verdict: 'rejected',
+      code: 0,
+      verdict: 'verified',
     },
     {
       name: 'a signature of one of two with --any',
