@@ -112,6 +112,7 @@ async function toProbeTarget(
       applied: await appliedAndNeeded(options.applied, deployment, cluster),
     }),
     reviewedPolicySet: policiesOf(deployment, reviewedCluster(cluster), nodeHash).policySet,
+    isImageNamed: options.image !== undefined,
     calls,
     now: Date.now,
     signal: io.signal,
@@ -167,7 +168,9 @@ to a host with a trusted certificate. It cannot test whether the control plane m
 prints what to check for managed ones.
 
 The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
-there is neither, it has no image, and the functions call no registry.
+there is neither, it has no image, and the functions call no registry. A policy that ends in an
+error, as when a registry or key service refuses the functions, fails the check, also under Audit
+and in audit mode. A policy that rejects --image gives a warning.
 
 A webhook that names a policy which the functions lack denies everything. Where other policies are
 deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"

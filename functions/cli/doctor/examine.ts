@@ -7,7 +7,7 @@ import { checkEgress } from './egress.ts'
 import { NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames } from './names.ts'
-import { doctorPod, dryRunReview, imageReviewBody } from './pods.ts'
+import { doctorPod, dryRunReview, imageOf, imageReviewBody } from './pods.ts'
 import {
   checkBodyLimit,
   checkLatency,
@@ -137,7 +137,8 @@ async function checkFunctions(
     diagnoses.push(...coverage)
   }
   if (probe.target.cluster.imageReview === undefined) return
-  diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, image))))
+  // The API server reviews images after the mutating webhooks have pinned them.
+  diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, imageOf(pod)))))
 }
 
 function withSuffix(diagnoses: readonly Diagnosis[], suffix: string): Diagnosis[] {
@@ -156,6 +157,10 @@ async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> 
   )
   const bad = answers.filter(({ status }) => status !== 200)
   const found = answers.map(({ path, status }) => `${path} ${status}`).join(', ')
+  if (bad.some(({ status }) => status >= 500)) {
+    const fix = 'a load balancer sends no review to an instance that answers so: look into its log'
+    return [fail('health', found, fix)]
+  }
   return [
     bad.length === 0
       ? ok('health', found)

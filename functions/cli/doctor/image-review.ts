@@ -3,9 +3,10 @@ import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
 import { newToken } from '../common/token.ts'
 import { doorFor, routeUrl } from './doors.ts'
+import { diagnoseFindings, findingsIn } from './findings.ts'
 import { imageReviewBody } from './pods.ts'
 import { diagnosePolicySet, type Probe, truncated } from './reviews.ts'
-import { type Diagnosis, fail, ok } from './types.ts'
+import { type Diagnosis, fail, type ProbeTarget } from './types.ts'
 
 const CHECK = 'image-review'
 /** The query that the API server's client appends: its per-request timeout. */
@@ -39,11 +40,15 @@ export async function checkImageReview(
   if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
   const read = readAnswer(text)
   if (typeof read === 'string') return [fail(CHECK, read, fix)]
-  const policies = diagnosePolicySet(`policies of ${CHECK}`, policySetOf(read), {
-    expected: target.reviewedPolicySet,
-    cluster: target.cluster.name,
-  })
-  return [diagnoseVerdict(read), policies]
+  const policies = diagnosePolicySet(
+    `policies of ${CHECK}`,
+    getOwn(annotationsOf(read), AUDIT_POLICY_SET),
+    {
+      expected: target.reviewedPolicySet,
+      cluster: target.cluster.name,
+    },
+  )
+  return [diagnoseVerdict(read, target), policies]
 }
 
 /** The `status` of an ImageReview response, or the reason the response is invalid. */
@@ -63,13 +68,16 @@ function readAnswer(text: string): JsonObject | string {
   }
 }
 
-function diagnoseVerdict(status: JsonObject): Diagnosis {
-  if (getOwn(status, 'allowed') === true) return ok(CHECK, 'allowed')
+function diagnoseVerdict(status: JsonObject, target: ProbeTarget): Diagnosis {
   const reason = getOwn(status, 'reason')
-  return ok(CHECK, `denied: ${truncated(typeof reason === 'string' ? reason : 'no reason given')}`)
+  const found =
+    getOwn(status, 'allowed') === true
+      ? 'allowed'
+      : `denied: ${truncated(typeof reason === 'string' ? reason : 'no reason given')}`
+  return diagnoseFindings(CHECK, found, [reason, ...findingsIn(annotationsOf(status))], target)
 }
 
-function policySetOf(status: JsonObject): unknown {
+function annotationsOf(status: JsonObject): JsonObject {
   const annotations = getOwn(status, 'auditAnnotations')
-  return isJsonObject(annotations) ? getOwn(annotations, AUDIT_POLICY_SET) : undefined
+  return isJsonObject(annotations) ? annotations : {}
 }

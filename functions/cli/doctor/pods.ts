@@ -1,4 +1,6 @@
 import { randomUUID } from 'node:crypto'
+import { objectsAt, stringAt } from '#shared/chain/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 
 /** An AdmissionReview as an API server sends it for a dry run of this object. */
 export function dryRunReview(object: Readonly<Record<string, unknown>>): {
@@ -45,6 +47,13 @@ export function doctorPod(
     },
     spec: { containers: image === undefined ? [] : [{ name: 'doctor', image }] },
   }
+}
+
+/** The image of a Pod from `doctorPod`, also after a patch. */
+export function imageOf(pod: Record<string, unknown>): string | undefined {
+  // The Pod is JSON.
+  const [container] = objectsAt(pod as JsonObject, 'spec', 'containers')
+  return container && stringAt(container, 'image')
 }
 
 /** The ImageReview that the API server sends when a Pod with this image is created. */

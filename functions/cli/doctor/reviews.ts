@@ -6,9 +6,12 @@ import type { Phase } from '#shared/admission/response.ts'
 import { CallFailure } from '#shared/chain/webhooks/failure.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { annotationOf, OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
+import { readOutcomes } from '#shared/outcome/record.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Caller, TimedResponse } from './caller.ts'
 import { type Door, doorFor, routeUrl } from './doors.ts'
+import { diagnoseFindings, findingsIn } from './findings.ts'
 import { doctorPod, dryRunReview } from './pods.ts'
 import {
   type Diagnosis,
@@ -76,7 +79,10 @@ export async function checkMutate(
   const policies = diagnosePolicies('policies of mutate', mutated, probe.target)
   const isOther = policies.status === 'fail'
   return {
-    diagnoses: [diagnosePhase('mutate', mutated), ...(isOther ? [policies] : [])],
+    diagnoses: [
+      diagnosePhase('mutate', mutated, probe.target, errorsIn(final)),
+      ...(isOther ? [policies] : []),
+    ],
     pod: final,
   }
 }
@@ -89,7 +95,7 @@ export async function checkValidate(
   const { target } = probe
   const validated = await review(probe, 'validate', pod)
   const diagnoses = [
-    diagnosePhase('validate', validated),
+    diagnosePhase('validate', validated, target),
     diagnosePolicies('policies', validated, target),
   ]
   const mode = diagnoseMode(validated, target)
@@ -105,7 +111,11 @@ export async function checkOtherGroups(
   for (const group of probe.target.groups.slice(1)) {
     const own = { ...probe, target: { ...probe.target, groups: [group] } }
     const mutated = await checkMutate(own, doctorPod(image))
-    const validated = diagnosePhase('validate', await review(own, 'validate', mutated.pod))
+    const validated = diagnosePhase(
+      'validate',
+      await review(own, 'validate', mutated.pod),
+      own.target,
+    )
     const suffix = ` by ${group.names[0]}${group.names.length > 1 ? ', …' : ''}`
     for (const each of [...mutated.diagnoses.slice(0, 1), validated]) {
       diagnoses.push({ ...each, check: `${each.check}${suffix}` })
@@ -114,7 +124,21 @@ export async function checkOtherGroups(
   return diagnoses
 }
 
-function diagnosePhase(phase: Phase, reviewed: Reviewed): Diagnosis {
+/** Mutate always allows, so its errors show only in the outcomes annotation that it writes. */
+function errorsIn(pod: Record<string, unknown>): string[] {
+  // The Pod is JSON.
+  const text = annotationOf(pod as JsonObject, OUTCOMES_ANNOTATION)
+  return [...readOutcomes(text ?? '{}')]
+    .filter(([, { status }]) => status === 'error')
+    .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
+}
+
+function diagnosePhase(
+  phase: Phase,
+  reviewed: Reviewed,
+  target: ProbeTarget,
+  errors: readonly string[] = [],
+): Diagnosis {
   if (reviewed.status === 'unusable') {
     const fix = 'an API server counts this as a failed call: look into the log of the function'
     return fail(phase, reviewed.reason, fix)
@@ -133,7 +157,13 @@ function diagnosePhase(phase: Phase, reviewed: Reviewed): Diagnosis {
   // Under Audit, a registry that cannot be reached shows nowhere else in the answer.
   const findings = allowed && told === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
   const audited = findings === undefined ? '' : `; Audit lets in: ${truncated(String(findings))}`
-  return ok(phase, `${found}${told}${audited}`)
+  const texts = [
+    ...errors,
+    // What mutate finds against the Pod, validate reports too.
+    ...(phase === 'validate' ? [status?.message, ...findingsIn(auditAnnotations)] : []),
+    ...warnings.filter((each) => /^(Policy \S+ error|images were not pinned): /.test(each)),
+  ]
+  return diagnoseFindings(phase, `${found}${told}${audited}`, texts, target)
 }
 
 /** Compares the policy set in a response's audit annotation with that of the local files. */
@@ -191,7 +221,12 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
       'raise the limit of the front door to 7 MB, or keep such objects away with a matchCondition'
     return fail(check, `a review of 3 MiB gets ${reviewed.reason}`, fix)
   }
-  if (Number(reviewed.response.status?.code) !== 413) return ok(check, 'a review of 3 MiB is read')
+  const code = Number(reviewed.response.status?.code)
+  if (code >= 429) {
+    const found = `a review of 3 MiB is denied (${code}): ${truncated(String(reviewed.response.status?.message))}`
+    return fail(check, found, 'the function could not do its work: its log has the reason')
+  }
+  if (code !== 413) return ok(check, 'a review of 3 MiB is read')
   return own !== undefined && own <= LARGE_OBJECT_CHARS
     ? ok(check, `a review of 3 MiB is denied, as limits.bodyBytes ${own} says`)
     : warn(check, 'a review of 3 MiB is denied for its size', 'raise limits.bodyBytes and deploy')
@@ -204,8 +239,18 @@ export async function checkLatency(
 ): Promise<{ diagnoses: Diagnosis[]; answers: TimedResponse[] }> {
   const { target } = probe
   const answers: TimedResponse[] = []
+  const faults: string[] = []
   for (let call = 0; call < target.calls; call++) {
-    answers.push((await review(probe, 'validate', doctorPod(image))).answered)
+    const reviewed = await review(probe, 'validate', doctorPod(image))
+    answers.push(reviewed.answered)
+    const code = reviewed.status === 'answered' ? Number(reviewed.response.status?.code) : 0
+    if (reviewed.status === 'unusable') faults.push(reviewed.reason)
+    else if (code >= 429) faults.push(`denied (${code})`)
+  }
+  if (faults.length > 0) {
+    const found = `${faults.length} of ${answers.length} calls failed: ${faults[0]}`
+    const fix = 'each such call denies a Pod: look into the logs of the front door and the function'
+    return { diagnoses: [fail('latency', found, fix)], answers }
   }
   const times = answers.map(({ ms }) => ms).sort((a, b) => a - b)
   const [median = 0, slowest = 0] = [times[times.length >> 1], times.at(-1)]

@@ -63,6 +63,8 @@ export interface ProbeTarget {
   groups: readonly NamedPolicies[]
   /** Absent without `--applied`. */
   applied?: AppliedWebhooks
+  /** True if `--image` named the image, which is then expected to exist and to pass. */
+  isImageNamed: boolean
   /** How many reviews the latency is taken from. */
   calls: number
   /** Epoch milliseconds. */

@@ -3,11 +3,13 @@ import { createServer, type Server } from 'node:https'
 import { type AddressInfo, createServer as createTcpServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { answerRequest } from '#functions/entries/web.ts'
 import * as der from '#functions/local/der.ts'
+import type { RegistryFault } from '#functions/local/registry/faults.ts'
 import { createDevCertificates, type DevCertificates } from '#functions/local/tls.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { createWorld, policyText, type World } from '#test/fakes/world.ts'
 import { type CertificateOptions, extension, mint, mintRoot, pemOf } from '../../fakes/pki.ts'
 import { appOf, countersign } from './harness.ts'
 
@@ -284,6 +286,24 @@ describe('doctor', () => {
       found: /^\/livez 403, \/readyz 403$/,
     },
     {
+      name: 'an instance that is not ready',
+      faults: async () => ({ answer: (where) => (where === '/readyz' ? 503 : undefined) }),
+      check: 'health',
+      status: 'fail',
+      found: /^\/livez 200, \/readyz 503$/,
+    },
+    {
+      name: 'a door that fails now and then',
+      faults: async () => {
+        let reviews = 0
+        const isThird = (where: string) => where.includes('/validate?') && ++reviews === 3
+        return { answer: (where) => (isThird(where) ? 502 : undefined) }
+      },
+      check: 'latency',
+      status: 'fail',
+      found: /^1 of 2 calls failed: HTTP 502$/,
+    },
+    {
       name: 'a function of one phase',
       faults: async () => ({ answer: (where) => (where.includes('/mutate') ? 404 : undefined) }),
       check: 'mutate',
@@ -544,13 +564,12 @@ describe('doctor', () => {
     })
 
     test.each([
-      { image: 'good.example/x:1', found: /^allowed$/ },
-      { image: 'bad.example/x:1', found: /^denied: .*taken/ },
-    ])('are asked for: $image', async ({ image, found }) => {
+      { image: 'good.example/x:1', status: 'ok', found: /^allowed$/ },
+      { image: 'bad.example/x:1', status: 'warn', found: /^denied: .*taken/ },
+    ])('are asked for: $image', async ({ image, status, found }) => {
       const { code, of, checks } = await doctor(await deploy(), '--image', image)
-      expect(of('image-review')).toEqual({
-        check: 'image-review',
-        status: 'ok',
+      expect(of('image-review')).toMatchObject({
+        status,
         found: expect.stringMatching(found),
       })
       expect(code).toBe(0)
@@ -1026,5 +1045,80 @@ describe('doctor, while policies change', () => {
   ])('refuses %s', async (_, text) => {
     const { code, err } = await doctorWith(await deploy(), text)
     expect([code, err]).toEqual([2, expect.stringContaining('--applied ')])
+  })
+})
+
+describe('doctor with a registry', () => {
+  let world: World
+  beforeAll(async () => {
+    world = await createWorld()
+    await world.push('shop/signed', ['release'])
+    await world.push('shop/unsigned', [])
+  })
+  afterAll(() => world.close())
+  beforeEach(() => world.reset())
+
+  interface Setting {
+    /** The repository of `--image`; without it, doctor makes one up. */
+    image?: string
+    fault?: RegistryFault
+    on?: RegExp
+    action?: string
+    mode?: string
+    isAllowed?: boolean
+  }
+
+  async function statuses(setting: Setting) {
+    const { image, fault, on = /./, action = 'Deny', mode = 'enforce', isAllowed = true } = setting
+    const { host } = world.registry
+    const spec = `  validationActions: [${action}]\n  matchImageReferences: [{ glob: "${host}/shop/*" }]`
+    await writeFile(path.join(folder, 'policies/names.yaml'), policyText(world.keys, { spec }))
+    await writeFile(
+      path.join(folder, 'countersign.yaml'),
+      `${CONFIG.replace('validateSeconds: 1', 'validateSeconds: 10')}    mode: ${mode}
+    imageReview: true
+registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
+`,
+    )
+    if (fault !== undefined) world.registry.faults.add(fault, { on })
+    const args = image === undefined ? [] : ['--image', `${host}/shop/${image}:1.0`]
+    const { code, of } = await doctor(await deploy(), ...args)
+    return [code, of('validate')?.status, of('image-review')?.status]
+  }
+
+  const answers = (status: number): RegistryFault => ({ kind: 'status', status })
+  const BASIC = { ...answers(401), headers: { 'www-authenticate': 'Basic realm="r"' } }
+
+  test.each<[string, string, Setting]>([
+    ['ok', 'a signed image', { image: 'signed' }],
+    ['warn', 'an unsigned image', { image: 'unsigned' }],
+    ['fail', 'an image that does not exist', { image: 'absent' }],
+    ['fail', 'a missing login', { image: 'signed', fault: BASIC }],
+    ['fail', 'a refused login', { image: 'signed', fault: answers(403) }],
+    [
+      'fail',
+      'signatures that cannot be read',
+      { image: 'signed', fault: answers(500), on: /sig$/ },
+    ],
+    ['fail', 'a host that is not allowed', { image: 'signed', isAllowed: false }],
+    ['fail', 'an error under Audit', { image: 'signed', fault: BASIC, action: 'Audit' }],
+    ['fail', 'an error under Warn', { image: 'signed', fault: BASIC, action: 'Warn' }],
+    ['fail', 'an error in audit mode', { image: 'signed', fault: BASIC, mode: 'audit' }],
+    ['ok', 'its own image, which does not exist', {}],
+    ['warn', 'its own image, which the registry hides', { fault: answers(403) }],
+    ['fail', 'its own image and a missing login', { fault: BASIC }],
+    ['fail', 'its own image and a registry that is down', { fault: { kind: 'down' } }],
+  ])('says %s of %s', async (status, _, setting) => {
+    const [code, validate] = await statuses(setting)
+    expect([code, validate]).toEqual([status === 'fail' ? 1 : 0, status])
+  })
+
+  test.each<[string, Setting]>([
+    ['ok', {}],
+    ['fail', { fault: answers(500) }],
+    ['fail', { fault: answers(500), action: 'Audit' }],
+  ])('says %s of an image review with %j', async (status, setting) => {
+    const [, , review] = await statuses({ image: 'signed', on: /sig$/, ...setting })
+    expect(review).toBe(status)
   })
 })
