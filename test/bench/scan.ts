@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fleetManifests, fleetPolicies } from '#test/shared/scan/fleet.ts'
@@ -10,7 +10,7 @@ const TARGET = { manifests: 2000, policies: 46, cpuSeconds: 3, megabytes: 300, f
 /** Four times the input may take this many times as long: linear, and a little for noise. */
 const MAX_GROWTH = 4.5
 const ROUNDS = 3
-const LIBRARY = '../shared/cases/vap/library.json'
+const CASES = process.env.COUNTERSIGN_CASES
 
 const REPORT_USAGE = `data:text/javascript,import { writeSync } from 'node:fs';
   process.on('exit', () => writeSync(3, JSON.stringify(process.resourceUsage())))`
@@ -49,10 +49,10 @@ export function printScan(): boolean {
   return isMet
 }
 
-/** Kubescape's library and its test objects, where the cases are beside the checkout. */
+/** Kubescape's library and its test objects, where `COUNTERSIGN_CASES` names the public suites. */
 function published(): ScanLoad[] {
-  if (!existsSync(LIBRARY)) return []
-  const { cases, policies, params } = JSON.parse(readFileSync(LIBRARY, 'utf8'))
+  if (CASES === undefined) return []
+  const { cases, policies, params } = JSON.parse(readFileSync(`${CASES}/vap/library.json`, 'utf8'))
   const manifests = Array.from({ length: TARGET.manifests }, (_, index) => {
     const { object } = cases[index % cases.length]
     return { ...object, metadata: { ...object.metadata, name: `object-${index}` } }

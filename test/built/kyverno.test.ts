@@ -1,8 +1,6 @@
-import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { readTest } from '#functions/cli/test/document.ts'
 import { type Inputs, readInputs } from '#functions/cli/test/inputs.ts'
@@ -18,11 +16,10 @@ import type { Runtime } from '#test/fakes/runtime.ts'
 import { BUILT } from './runtimes.ts'
 
 /** Kyverno's own cases are no part of this repository. */
-const CASES =
-  process.env.COUNTERSIGN_CASES ?? fileURLToPath(new URL('../../../shared/cases', import.meta.url))
+const CASES = process.env.COUNTERSIGN_CASES ?? ''
 const CHAINSAW = path.join(CASES, 'kyverno', 'chainsaw')
-const areThere = existsSync(CASES)
-if (!areThere) process.stderr.write(`Kyverno's cases are skipped: there is no ${CASES}\n`)
+const areThere = CASES !== ''
+if (!areThere) process.stderr.write("Kyverno's cases are skipped: COUNTERSIGN_CASES is not set\n")
 
 /** The cases of webhook configurations call no function. */
 const folders = (areThere ? foldersWith(CHAINSAW, 'chainsaw-test.yaml') : []).filter(

@@ -15,52 +15,67 @@ import { runPolicyRules } from './vap.ts'
 import { runPolicyLibrary, runWholePolicyLibrary } from './vap-library.ts'
 import { runWebhooks } from './webhooks.ts'
 
-// Runs every suite over the folder of cases given by `--cases DIR`, printing one line per suite.
-// Exits 1 on a failure that is not a recorded deviation, on a recorded deviation that passes and on
-// an empty suite. Exits 2 if the folder does not exist.
+// Runs the suites over the recordings in test/cases, and with `--cases DIR` the public suites in that
+// folder too, printing one line per suite. Exits 1 on a failure that is not a recorded deviation, on a
+// recorded deviation that passes and on an empty suite. Exits 2 if the folder does not exist.
 
-const SUITES: Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>>> = {
-  'cel/kubernetes.json': runCelKubernetes,
-  'cel/spec.json': runCelSpec,
+type Suites = Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>>>
+
+const OWN_CASES = 'test/cases'
+const OWN_SUITES: Suites = {
+  chain: runChain,
   'vap/live/defaults.json': runDefaults,
   'vap/live/fields.json': runFields,
+  'vap/live/cases.jsonl': runPolicyRules,
+  'scan: defaults.json': runScanDefaults,
+  'scan: cases.jsonl': runScanRules,
+  'scan: cluster withheld': runScanWithheld,
+}
+
+const PUBLIC_SUITES: Suites = {
+  'cel/kubernetes.json': runCelKubernetes,
+  'cel/spec.json': runCelSpec,
   'signatures/sigstore-bundles': runSigstoreBundles,
   'signatures/notation': runNotation,
   'kyverno/chainsaw': runKyvernoChainsaw,
   'kyverno/cli': runKyvernoCli,
   'kyverno/webhooks': runWebhooks,
-  'vap/live/cases.jsonl': runPolicyRules,
   'vap/live/library.jsonl': runPolicyLibrary,
   'vap/live/library-all.jsonl': runWholePolicyLibrary,
-  chain: runChain,
   'scan: library.jsonl': runScanLibrary,
   'scan: library-all.jsonl': runScanWholeLibrary,
   'scan: leaks.json': runScanLeaks,
-  'scan: defaults.json': runScanDefaults,
-  'scan: cases.jsonl': runScanRules,
-  'scan: cluster withheld': runScanWithheld,
   'scan: fields at fault': runScanFields,
   'scan: fixes': runScanFixes,
 }
+
 /** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20
 
-const casesDir = argument('--cases') ?? '../shared/cases'
-if (!existsSync(casesDir)) {
-  console.error(`no cases at ${casesDir}; name their folder with --cases DIR`)
+const publicCases = argument('--cases')
+if (publicCases !== undefined && !existsSync(publicCases)) {
+  console.error(`--cases: there is no folder ${publicCases}`)
   process.exit(2)
 }
 
-let failed = 0
-for (const [name, run] of Object.entries(SUITES)) {
-  const result = await run(casesDir)
-  failed += result.failed
-  print(name, result)
-  if (result.passed + result.failed + result.known > 0) continue
-  failed++
-  console.error(`${name} has no cases in ${casesDir}`)
-}
+let failed = await runAll(OWN_SUITES, OWN_CASES)
+if (publicCases === undefined) console.log('The public suites did not run: they need --cases DIR.')
+else failed += await runAll(PUBLIC_SUITES, publicCases)
 process.exitCode = failed === 0 ? 0 : 1
+
+/** Runs the suites and returns the number of failures. */
+async function runAll(suites: Suites, casesDir: string): Promise<number> {
+  let failures = 0
+  for (const [name, run] of Object.entries(suites)) {
+    const result = await run(casesDir)
+    failures += result.failed
+    print(name, result)
+    if (result.passed + result.failed + result.known > 0) continue
+    failures++
+    console.error(`${name} has no cases in ${casesDir}`)
+  }
+  return failures
+}
 
 function print(name: string, { passed, failed, known, skipped, failures }: SuiteResult): void {
   console.log(
