@@ -1,0 +1,52 @@
+// Runs built functions on a list of calls: functions.mjs FOLDER CALLS.json ANSWERS.json. Their log goes to standard output.
+import { readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+
+const [folder, calls, answers] = process.argv.slice(2)
+const load = (file) => import(pathToFileURL(path.join(folder, file)).href)
+const all = []
+for (const {
+  to,
+  method = 'POST',
+  path: rawPath,
+  query = '',
+  body,
+  headers = {},
+  afterMs,
+} of JSON.parse(readFileSync(calls, 'utf8'))) {
+  if (afterMs) await new Promise((resolve) => setTimeout(resolve, afterMs))
+  const text = body === undefined ? undefined : JSON.stringify(body)
+  const sent = { 'content-type': 'application/json', ...headers }
+  console.log(`@${all.length}`)
+  try {
+    if (to === 'worker') {
+      const { default: worker } = await load('worker/index.mjs')
+      const url = `https://admission.example.com${rawPath}${query && `?${query}`}`
+      const request = new Request(url, {
+        method,
+        headers: { ...sent, 'cf-connecting-ip': '203.0.113.1' },
+        body: text,
+      })
+      const answer = await worker.fetch(request, process.env, { waitUntil: () => undefined })
+      all.push({ status: answer.status, body: await answer.text() })
+    } else {
+      const { handler } = await load(`lambda/${to}/index.mjs`)
+      const requestContext = { stage: '$default', http: { method, sourceIp: '203.0.113.1' } }
+      const event = {
+        version: '2.0',
+        rawPath,
+        rawQueryString: query,
+        headers: sent,
+        requestContext,
+        body: text,
+      }
+      const answer = await handler(event, { getRemainingTimeInMillis: () => 15_000 })
+      all.push({ status: answer.statusCode, body: answer.body })
+    }
+  } catch (thrown) {
+    all.push({ error: String(thrown?.stack ?? thrown) })
+  }
+}
+writeFileSync(answers, JSON.stringify(all))
+process.exit()

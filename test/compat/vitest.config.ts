@@ -1,0 +1,4 @@
+import { suiteConfig } from '../runner/config.ts'
+
+// One test runs all the checks of a release.
+export default suiteConfig('test/compat', { testTimeout: 600_000 })

@@ -1,0 +1,20 @@
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { ROOT } from '#test/architecture/imports.ts'
+
+const WORKFLOW = '.github/workflows/ci.yaml'
+const read = (file: string) => readFileSync(`${ROOT}/${file}`, 'utf8')
+
+test.each([
+  ['actionlint', [WORKFLOW]],
+  ['shellcheck', ['--external-sources', '.ci/run', '.ci/steps.sh', '.ci/programs', '.ci/browser']],
+])('%s finds nothing in the files of CI', (program, args) => {
+  expect(execFileSync(program, args, { cwd: ROOT, encoding: 'utf8' })).toBe('')
+})
+
+test('the workflow runs every job of .ci/run', () => {
+  const jobs = read('.ci/run').match(/(?<=^job_)\w+/gm)
+  expect(parse(read(WORKFLOW)).jobs.ci.strategy.matrix.job).toEqual(jobs)
+})
