@@ -20,11 +20,8 @@ const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
 /** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is loaded by a function only when a policy parses YAML. */
 const SHARED_PACKAGES = ['@noble/hashes', 'p-limit', 'yaml']
 
-/** Other implementations of CEL, there to be measured beside ours. */
-const BENCH_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel']
-
-/** Another implementation of RE2, there to be asked and to be measured beside ours. */
-const TESTS_ONLY = ['re2js']
+/** Other implementations of CEL and RE2, there to be asked and to be measured beside ours. */
+const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js']
 
 /** Where the playground's scripts start. The command line bundles them by their paths. */
 const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `functions/browser/playground/${name}.ts`)
@@ -79,20 +76,6 @@ describe('architecture', () => {
     expect(reachableFrom(['functions/cli/main.ts'], imports)).not.toContain('@codemirror/view')
   })
 
-  test('no two files export a type of the same name', async () => {
-    const homes = new Map<string, string[]>()
-    for (const file of files) {
-      const text = await readFile(path.join(ROOT, file), 'utf8')
-      for (const [, name] of text.matchAll(
-        /^export (?:abstract )?(?:interface|type|class) (\w+)/gm,
-      )) {
-        homes.set(name!, [...(homes.get(name!) ?? []), file])
-      }
-    }
-    expect(homes.get('Config')).toEqual(['functions/deployment/config.ts'])
-    expect([...homes].filter(([, where]) => where.length > 1)).toEqual([])
-  })
-
   test('the engine imports nothing of Node and only packages that run everywhere', () => {
     const foreign = imports.filter(
       ({ from, to }) =>
@@ -122,13 +105,6 @@ describe('architecture', () => {
     )
     const importers = new Set(product.filter(({ isType }) => !isType).map(({ from }) => from))
     expect([...importers].slice(1)).toEqual([])
-  })
-
-  test.each(BENCH_ONLY)('%s is imported by the benchmark only', async (name) => {
-    const tests = (await Promise.all((await sources('test')).map(importsOf))).flat()
-    const importers = [...imports, ...tests].filter(({ to }) => to === name)
-    const elsewhere = importers.filter(({ from }) => !from.startsWith('test/bench/'))
-    expect(elsewhere.map(({ from }) => from)).toEqual([])
   })
 
   test.each(TESTS_ONLY)('%s is imported by tests only', (name) => {

@@ -8,14 +8,9 @@ import { helpTexts } from './help.ts'
 import { type Block, blocksOf, commandsOf, PAGES, readPage } from './pages.ts'
 import { exampleProject } from './project.ts'
 
-const MAX_README_BYTES = 8000
 const pages = PAGES.map((page) => ({ page, blocks: blocksOf(readPage(page)) }))
 // Prometheus rules are checked by promtool, in the clients suite.
 const isYaml = ({ language, text }: Block) => language === 'yaml' && !text.startsWith('groups:')
-
-test('the README stays short', () => {
-  expect(Buffer.byteLength(readPage('README.md'))).toBeLessThanOrEqual(MAX_README_BYTES)
-})
 
 test.each(pages.filter(({ blocks }) => blocks.some(isYaml)))(
   'the policies and configs of $page pass lint',

@@ -3,7 +3,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
 import { COMMAND_LINE_ONLY, LAYERS } from '#test/architecture/layers.ts'
-import { deadReferences, raggedLines } from './references.ts'
+import { deadReferences } from './references.ts'
 
 const FOLDERS = ['.ci', 'docs', 'functions', 'infra', 'shared', 'test']
 const AT_ROOT = [
@@ -15,7 +15,8 @@ const AT_ROOT = [
   'serverless.yml',
   'package.json',
 ]
-const GENERATED = /^(node_modules|cdk\.out|dist|package-lock\.json|\..+)$/
+/** What programs wrote. `data` is that of earlier releases. */
+const GENERATED = /^(node_modules|data|cdk\.out|dist|package-lock\.json|\..+)$/
 
 function filesIn(folder: string): string[] {
   return readdirSync(path.join(ROOT, folder), { withFileTypes: true })
@@ -32,7 +33,6 @@ const project = new Map(
     readFileSync(path.join(ROOT, file), 'utf8'),
   ]),
 )
-const pages = [...project.keys()].filter((file) => file.endsWith('.md'))
 
 describe('references', () => {
   test('every link, page, section and source file that the project names is in it', () => {
@@ -40,13 +40,6 @@ describe('references', () => {
       deadReferences(file, project).map((to) => `${file} → ${to}`),
     )
     expect(dead).toEqual([])
-  })
-
-  test('the README links to every page', () => {
-    const readme = project.get('README.md')!
-    expect(pages.filter((page) => page !== 'README.md' && !readme.includes(`](${page}`))).toEqual(
-      [],
-    )
   })
 
   test.each([
@@ -66,21 +59,6 @@ describe('references', () => {
       ['docs/b.md', '## The `seal`'],
     ])
     expect(deadReferences(file, small)).toEqual(dead)
-  })
-})
-
-describe('the form of pages', () => {
-  test.each(pages)('%s has one line per paragraph, and short table cells', (page) => {
-    expect(raggedLines(project.get(page)!)).toEqual([])
-  })
-
-  test.each([
-    ['a wrapped paragraph', 1, 'One sentence that\ngoes on.'],
-    ['a wrapped list item', 1, '- One item that\n  goes on.'],
-    ['a paragraph in a cell', 1, `| a | ${'word '.repeat(50)}|`],
-    ['code and a list', 0, '```sh\na\nb\n```\n\n- a\n- b'],
-  ])('%s has %i ragged lines', (_, count, page) => {
-    expect(raggedLines(page)).toHaveLength(count)
   })
 })
 

@@ -54,17 +54,3 @@ function anchorsOf(page: string): string[] {
       .replaceAll(' ', '-'),
   )
 }
-
-export const MAX_CELL_CHARS = 200
-const BLOCK = /^\s*(?:$|#|\||<|[-*] |\d+\. )/
-
-/** Lines of a page that continue the line before them, and table cells as long as a paragraph. */
-export function raggedLines(page: string): string[] {
-  const lines = page.replace(FENCED, '').split('\n')
-  const shown = (cell: string) => cell.replace(/\]\([^)]*\)/g, '').trim()
-  return lines.filter((line, index) =>
-    line.startsWith('|')
-      ? line.split(/(?<!\\)\|/).some((cell) => shown(cell).length > MAX_CELL_CHARS)
-      : !BLOCK.test(line) && (lines[index - 1] ?? '') !== '',
-  )
-}
