@@ -269,13 +269,13 @@ export function contract(
     describe('time', () => {
       test('is kept when a registry never answers: validate denies, mutate leaves the object alone', async () => {
         const { images } = getWorld()
-        const started = performance.now()
         const [decided, mutated] = await Promise.all([
           postReview('validate', podOf(images.stalled), '?timeout=1s'),
           postReview('mutate', podOf(images.stalled), '?timeout=1s'),
         ])
-        expect(performance.now() - started).toBeLessThan(1000)
         expect(verified(decided, 'validate').allowed).toBe(false)
+        // Without the deadline, the call would end with its own timeout and another message.
+        expect(decided.text).toMatch(/before the deadline|a moment ago|within the time/)
         expect(verified(mutated, 'mutate').allowed).toBe(true)
         const after = await postReview('validate', podOf(images.unsigned))
         expectDenial(after, 'validate', 403)

@@ -88,10 +88,11 @@ describe.each(Object.entries(TARGETS))('%s', (_, open) => {
   })
 
   test('denies in time when a registry never answers', async () => {
-    const started = performance.now()
     const { stalled } = worlds.PEM.images
-    expect(await ask(reviewOf([stalled]), {}, '?timeout=1s')).toMatchObject({ allowed: false })
-    expect(performance.now() - started).toBeLessThan(1000)
+    expect(await ask(reviewOf([stalled]), {}, '?timeout=1s')).toMatchObject({
+      allowed: false,
+      reason: expect.stringMatching(/before the deadline|within the time/),
+    })
   })
 
   test.each([

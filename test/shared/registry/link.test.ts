@@ -36,14 +36,17 @@ describe('the next page', () => {
   })
 
   test.each([
-    { name: 'relations without an end', header: `<?n=2>;rel="${' next'.repeat(100_000)}` },
+    {
+      name: 'relations without an end',
+      header: `<?n=2>;rel="${' next'.repeat(100_000)}`,
+      search: '?n=2',
+    },
     { name: 'spaces', header: `<?n=2>;${' '.repeat(500_000)}rel=x` },
     { name: 'parameters', header: `<?n=2>${';rel'.repeat(100_000)}` },
     { name: 'quotes', header: `<?n=2>${';rel="'.repeat(100_000)}` },
     { name: 'links', header: '<'.repeat(500_000) },
-  ])('is looked for in a header of many $name in time that grows with it', ({ header }) => {
-    const started = performance.now()
-    nextPage(header, page)
-    expect(performance.now() - started).toBeLessThan(1000)
+  ])('is looked for in a header of many $name without backtracking', ({ header, search }) => {
+    // A quadratic search would not end within the test's timeout.
+    expect(nextPage(header, page)?.search).toBe(search)
   })
 })
