@@ -24,20 +24,20 @@ const SHARED_PACKAGES = ['@noble/hashes', 'p-limit', 'yaml']
 const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js']
 
 /** Where the playground's scripts start. The command line bundles them by their paths. */
-const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `functions/browser/playground/${name}.ts`)
+const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `cli/pages/playground/${name}.ts`)
 
-const MODULE_ENTRY = 'functions/public/countersign.ts'
+const MODULE_ENTRY = 'cli/module/countersign.ts'
 
-const isOurs = (name: string) => /^(shared|functions)\//.test(name)
+const isOurs = (name: string) => /^(shared|functions|cli)\//.test(name)
 
 describe('architecture', () => {
   let files: string[]
   let imports: Import[]
   let entries: string[]
   beforeAll(async () => {
-    files = [...(await sources('shared')), ...(await sources('functions'))]
+    files = (await Promise.all(['shared', 'functions', 'cli'].map(sources))).flat()
     imports = (await Promise.all(files.map(importsOf))).flat()
-    entries = await sources('functions/entries')
+    entries = await sources('functions/runtimes')
   })
 
   test('every file has its place in the layers', () => {
@@ -63,7 +63,7 @@ describe('architecture', () => {
 
   test('every published file is used by a function, the command line, the module or the playground', () => {
     const used = reachableFrom(
-      [...entries, ...BROWSER_ENTRIES, MODULE_ENTRY, 'functions/cli/main.ts'],
+      [...entries, ...BROWSER_ENTRIES, MODULE_ENTRY, 'cli/main.ts'],
       imports,
     )
     expect(files.filter((file) => !used.has(file))).toEqual([])
@@ -73,7 +73,7 @@ describe('architecture', () => {
     const inBrowser = [...reachableFrom(BROWSER_ENTRIES, imports)]
     expect(inBrowser).toContain('@codemirror/view')
     expect(inBrowser.filter((name) => name.startsWith('node:'))).toEqual([])
-    expect(reachableFrom(['functions/cli/main.ts'], imports)).not.toContain('@codemirror/view')
+    expect(reachableFrom(['cli/main.ts'], imports)).not.toContain('@codemirror/view')
   })
 
   test('the engine imports nothing of Node and only packages that run everywhere', () => {
@@ -100,9 +100,7 @@ describe('architecture', () => {
 
   test.each(SINGLE_IMPORTER)('%s has one importer in the product at most', (name) => {
     // Embedded parts and commands are no part of a function.
-    const product = imports.filter(
-      ({ from, to }) => to === name && !/^functions\/(publish|local|cli)\//.test(from),
-    )
+    const product = imports.filter(({ from, to }) => to === name && !from.startsWith('cli/'))
     const importers = new Set(product.filter(({ isType }) => !isType).map(({ from }) => from))
     expect([...importers].slice(1)).toEqual([])
   })
@@ -146,9 +144,9 @@ describe('architecture', () => {
     const isSigning = (name: string) => /^(@sigstore\/|@noble\/ciphers|oauth4webapi)/.test(name)
     const importers = imports.filter(({ to }) => isSigning(to)).map(({ from }) => from)
     expect(importers).not.toEqual([])
-    expect(importers.filter((file) => !file.startsWith('functions/cli/sign/'))).toEqual([])
+    expect(importers.filter((file) => !file.startsWith('cli/commands/sign/'))).toEqual([])
     const atOnce = imports.filter(({ isType, isDynamic }) => !isType && !isDynamic)
-    expect([...reachableFrom(['functions/cli/sign/command.ts'], atOnce)].filter(isSigning)).toEqual(
+    expect([...reachableFrom(['cli/commands/sign/command.ts'], atOnce)].filter(isSigning)).toEqual(
       [],
     )
   })
@@ -165,7 +163,7 @@ describe('the checks of the architecture', () => {
     ['shared/policy/match.ts', 'shared/policy/document/shape.ts', true],
     ['shared/json.ts', 'shared/cel/ast.ts', true],
     ['shared/cluster/http.ts', 'shared/registry/fetch.ts', false],
-    ['functions/door/app.ts', 'functions/config/parse.ts', true],
+    ['functions/door/app.ts', 'cli/config/parse.ts', true],
   ])('an import from %s of %s goes upward: %s', (from, to, expected) => {
     expect(isUpward({ from, to })).toBe(expected)
   })

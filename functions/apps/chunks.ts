@@ -1,7 +1,7 @@
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { Flows } from '#functions/door/flows.ts'
-import type { Platform } from '#functions/platform/ports.ts'
 import { pinScopeOf } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -28,8 +28,8 @@ export function loadChunks(
     [seals, () => import('#shared/engine/existing/controlled.ts')],
     [config.clusters.some(pinScopeOf) && seals, () => import('#shared/engine/kept-tags.ts')],
     [sealsByKms, () => loadKms(platform)],
-    [hasSinks || events?.log === true, () => import('#functions/door/events/emit.ts')],
-    [hasSinks, () => import('#functions/door/events/sinks.ts')],
+    [hasSinks || events?.log === true, () => import('#functions/events/emit.ts')],
+    [hasSinks, () => import('#functions/events/sinks.ts')],
     [callsOut, async () => platform.loadNetwork?.()],
     ...(verifies ? toVerify(config, policies, platform) : []),
   ]
@@ -53,7 +53,7 @@ function toVerify(
   const hasTrust = attestors.some((each) => each.kind !== 'notary' && each.trust !== undefined)
   const hasStatement = policies.some((each) => each.attestations.some((one) => 'intoto' in one))
   return [
-    [true, () => import('#shared/engine/facts/answers.ts')],
+    [true, () => import('#shared/engine/host-calls/answers.ts')],
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
     [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), () => loadKms(platform)],
     [hasTrust, () => import('#shared/signature/sigstore/check.ts')],
@@ -65,11 +65,11 @@ function toVerify(
     ],
     [
       registries.credentials.some(({ kind }) => kind === 'amazon'),
-      () => import('#functions/platform/registry-logins/amazon.ts'),
+      () => import('#functions/adapters/registry-credentials/amazon.ts'),
     ],
   ]
 }
 
 async function loadKms(platform: Platform): Promise<void> {
-  await (await import('#functions/platform/kms/aws-client.ts')).loadSdkAhead(platform)
+  await (await import('#functions/adapters/kms/aws-client.ts')).loadSdkAhead(platform)
 }

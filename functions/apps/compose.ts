@@ -1,15 +1,15 @@
+import type { createLive } from '#functions/adapters/live.ts'
+import { keyRingFrom, kmsFrom, missingVariables, type Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { createApp } from '#functions/door/app.ts'
-import { lazyEvents } from '#functions/door/events/lazy.ts'
 import type { App } from '#functions/door/exchange.ts'
 import type { Assemble, Flows } from '#functions/door/flows.ts'
 import { InFlightReviews } from '#functions/door/in-flight.ts'
-import type { createLive } from '#functions/platform/live.ts'
-import { keyRingFrom, kmsFrom, missingVariables, type Platform } from '#functions/platform/ports.ts'
+import { lazyEvents } from '#functions/events/lazy.ts'
 import { followBundles } from '#functions/policy-bundle/follow.ts'
 import type { ContextPorts } from '#shared/cluster/types.ts'
-import type { Live } from '#shared/engine/facts/types.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createIsolate } from '#shared/engine/isolate.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { loadChunks } from './chunks.ts'
@@ -18,7 +18,7 @@ import { loadChunks } from './chunks.ts'
 export type LiveLoader = () => Promise<{ createLive: typeof createLive }>
 
 /** Loads them as a separate chunk. */
-export const loadLive: LiveLoader = () => import('#functions/platform/live.ts')
+export const loadLive: LiveLoader = () => import('#functions/adapters/live.ts')
 
 /**
  * Builds the app for a deployment, a platform and a set of flows. Missing variables are logged once
@@ -75,7 +75,7 @@ function assembly(config: Config, platform: Platform, flows: Flows, live: LiveLo
         return made
       },
       context: async () => {
-        const { createContextPorts } = await import('#functions/platform/cluster-access.ts')
+        const { createContextPorts } = await import('#functions/adapters/cluster-access.ts')
         context ??= createContextPorts(config, platform)
         return context
       },

@@ -1,8 +1,8 @@
+import { createLive } from '#functions/adapters/live.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/door/exchange.ts'
 import { createImageReviews } from '#functions/door/image-review.ts'
-import { createLive } from '#functions/platform/live.ts'
-import type { Platform } from '#functions/platform/ports.ts'
 import { compose } from './compose.ts'
 
 /**

@@ -1,7 +1,7 @@
+import { createLive } from '#functions/adapters/live.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/door/exchange.ts'
-import { createLive } from '#functions/platform/live.ts'
-import type { Platform } from '#functions/platform/ports.ts'
 import { createMutate } from '#shared/engine/mutate.ts'
 import { compose } from './compose.ts'
 

@@ -1,7 +1,7 @@
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { App, Reply } from '#functions/door/exchange.ts'
-import type { Platform } from '#functions/platform/ports.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 
 const NAME = 'rehearsal'

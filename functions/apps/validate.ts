@@ -1,6 +1,6 @@
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/door/exchange.ts'
-import type { Platform } from '#functions/platform/ports.ts'
 import { createValidate } from '#shared/engine/validate.ts'
 import { compose } from './compose.ts'
 

@@ -1,7 +1,7 @@
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { ExceptionOptions, LabelSelector } from '#shared/policy/types.ts'
 import type { KmsKey, KmsPublicKey } from '#shared/ports.ts'
-import type { EventStatus } from '#shared/report/event.ts'
+import type { EventStatus } from '#shared/reports/event.ts'
 import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */

@@ -4,6 +4,7 @@ import {
   type Deployment,
   policiesOf,
 } from '#functions/deployment/deployment.ts'
+import type { EmitEvents } from '#functions/events/types.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { pinScopeOf } from '#shared/engine/types.ts'
@@ -12,7 +13,6 @@ import type { HashPort, LogPort } from '#shared/ports.ts'
 import { createAuthenticator } from './auth.ts'
 import { readBody } from './body.ts'
 import { type Deadline, type Schedule, schedule, startDeadline, timeLeftMs } from './deadline.ts'
-import type { EmitEvents } from './events/types.ts'
 import { type App, faultReply, type Incoming, type Reply, textReply } from './exchange.ts'
 import { InFlightReviews, type ReviewSlot } from './in-flight.ts'
 import { decisionRecord, traceId } from './log.ts'

@@ -1,5 +1,5 @@
+import type { ClientCertificate } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { ClientCertificate } from '#functions/platform/ports.ts'
 import { type Bytes, equal, fromHex, utf8 } from '#shared/bytes.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type AddressRange, inRange, parseAddress, parseRange } from './address.ts'

@@ -1,8 +1,8 @@
-import type { ClientCertificate } from '#functions/platform/ports.ts'
+import type { ClientCertificate } from '#functions/adapters/ports.ts'
+import type { AfterAnswer } from '#functions/events/types.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
-import type { AfterAnswer } from './events/types.ts'
 import { logFault } from './fault.ts'
 
 // HTTP as the door sees it. These are plain values because Node builds `Request`, `Response` and

@@ -1,4 +1,4 @@
-import type { ServerBundles, SharedBundle } from '#functions/platform/ports.ts'
+import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
 import { SHARED_BUNDLE_RETRY_MS } from '#shared/limits/policy-bundle.ts'
 
 /** What catching up needs from the keeper of the policies. */

@@ -1,10 +1,10 @@
+import type { Platform, SharedBundle } from '#functions/adapters/ports.ts'
 import type { PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { parseDuration, timeLeftMs } from '#functions/door/deadline.ts'
 import type { App, BundleState, Incoming, Reply } from '#functions/door/exchange.ts'
 import type { Assemble, Flows } from '#functions/door/flows.ts'
 import { timeoutOf } from '#functions/door/routes.ts'
-import type { Platform, SharedBundle } from '#functions/platform/ports.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {

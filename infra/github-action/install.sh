@@ -12,11 +12,11 @@ cd "$GITHUB_ACTION_PATH/../.."
 copy=$RUNNER_TEMP/countersign-$(pwd | cksum | cut -d ' ' -f 1)
 if [ ! -f "$copy/built" ]; then
   mkdir -p "$copy/infra"
-  cp -R package.json package-lock.json tsconfig.json functions shared "$copy"
-  cp infra/*.mjs infra/countersign.schema.json "$copy/infra"
+  cp -R package.json package-lock.json tsconfig.json cli functions shared "$copy"
+  cp -R infra/scripts infra/countersign.schema.json "$copy/infra"
   cd "$copy"
   npm ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
-  node infra/build.mjs --cli
+  node infra/scripts/build.mjs --cli
   touch built
 fi
 echo "program=$copy/dist/cli/countersign.mjs" >>"$GITHUB_OUTPUT"

@@ -1,8 +1,8 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type Applied, applyConditions } from './evaluation.ts'
-import type { Inquiry } from './facts/inquiry.ts'
-import { learnNamespace } from './facts/namespace.ts'
+import type { Inquiry } from './host-calls/inquiry.ts'
+import { learnNamespace } from './host-calls/namespace.ts'
 import type { Isolate } from './isolate.ts'
 import type { EngineCall } from './types.ts'
 

@@ -1,7 +1,7 @@
 import { policyKey } from '../policy/types.ts'
 import type { Finding } from './evaluation.ts'
-import type { Inquiry } from './facts/inquiry.ts'
-import type { Learned } from './facts/settled.ts'
+import type { Inquiry } from './host-calls/inquiry.ts'
+import type { Learned } from './host-calls/settled.ts'
 import type { AppliedCheck, AppliedPolicy } from './types.ts'
 
 /**

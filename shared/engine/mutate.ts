@@ -3,24 +3,24 @@ import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, publicFault, toAdmissionError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
+import { decide } from '../policy/decide.ts'
+import { type RequestView, viewOf } from '../policy/request-view.ts'
 import {
   annotationOf,
   annotationPatch,
   OUTCOMES_ANNOTATION,
   type OutcomeAnnotations,
   SEAL_ANNOTATION,
-} from '../outcome/annotation.ts'
-import { decide } from '../policy/decide.ts'
-import { type RequestView, viewOf } from '../policy/request-view.ts'
+} from '../seal/annotation.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import { warnOfMovedTags } from './existing/moved-tags.ts'
 import { addsNoImage, keepDigests, restoreDigests } from './existing/unchanged.ts'
-import { CallLedger } from './facts/ledger.ts'
 import { lastingHandOver, openHandOver } from './hand-over/open.ts'
 import { withEarlierWebhooks } from './hand-over/record.ts'
 import { sealFindings } from './hand-over/seal.ts'
+import { CallLedger } from './host-calls/ledger.ts'
 import type { EngineRun, Isolate } from './isolate.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'

@@ -11,7 +11,7 @@ import { findTags, isNewAt } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { Applied } from './evaluation.ts'
 import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled.ts'
-import type { Inquiry } from './facts/inquiry.ts'
+import type { Inquiry } from './host-calls/inquiry.ts'
 import type { EngineRun } from './isolate.ts'
 import { unpinnedText } from './messages/outage.ts'
 

@@ -1,6 +1,6 @@
 import { type RequestView, runsImages } from '../policy/request-view.ts'
 import type { Finding } from './evaluation.ts'
-import type { CallLedger } from './facts/ledger.ts'
+import type { CallLedger } from './host-calls/ledger.ts'
 
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have

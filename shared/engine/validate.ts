@@ -11,7 +11,6 @@ import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll } from './evaluation.ts'
-import { CallLedger } from './facts/ledger.ts'
 import {
   emptyHandOver,
   isHandedOver,
@@ -19,6 +18,7 @@ import {
   strictRefusal,
   unevaluated,
 } from './hand-over/open.ts'
+import { CallLedger } from './host-calls/ledger.ts'
 import type { EngineRun, Isolate } from './isolate.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineCall, EngineDecision } from './types.ts'

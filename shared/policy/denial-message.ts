@@ -1,6 +1,6 @@
 import type { AdmissionStatus } from '../admission/types.ts'
 import { MAX_CAUSE_CHARS, MAX_LISTED_FAULTS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
-import type { OutcomeStatus } from '../outcome/types.ts'
+import type { OutcomeStatus } from '../seal/types.ts'
 import type { ValidationAction } from './types.ts'
 
 /** An image that failed a policy. */

@@ -1,5 +1,5 @@
-import { nameOf, objectAt, stringAt } from '../chain/fields.ts'
-import type { InputObject } from '../chain/source.ts'
+import { nameOf, objectAt, stringAt } from '../apiserver/fields.ts'
+import type { InputObject } from '../apiserver/source.ts'
 import type { ScanPolicy } from './report.ts'
 
 /** Libraries have no common prefix for their annotations, so only the end of a key counts. */

@@ -1,5 +1,5 @@
 import type { UserInfo } from '../admission/types.ts'
-import type { InputFault, InputObject } from '../chain/source.ts'
+import type { InputFault, InputObject } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
 import type { FieldSteps, ScanNotice, ScanRegion } from './report.ts'
 

@@ -1,5 +1,5 @@
-import type { ChainContext, RequestAttributes } from '../chain/context.ts'
-import type { InputFault, InputObject } from '../chain/source.ts'
+import type { ChainContext, RequestAttributes } from '../apiserver/context.ts'
+import type { InputFault, InputObject } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
 import type { FaultyField, ScanFinding, ScanPolicy } from './report.ts'
 

@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../chain/source.ts'
+import type { InputFault, InputPlace } from '../apiserver/source.ts'
 import { MAX_LISTED_REMARKS } from '../limits/scan-results.ts'
 import type { ScanNotice } from './report.ts'
 

@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../chain/source.ts'
+import type { InputFault, InputPlace } from '../apiserver/source.ts'
 
 /**
  * `warn`: a check failed under the action Warn or Audit. `skip`: the policy does not apply.

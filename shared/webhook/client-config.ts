@@ -1,6 +1,6 @@
-import { checkUrl } from '../chain/configuration/client-config.ts'
-import { ObjectField } from '../chain/kinds/validation/field.ts'
-import { causeText, type FieldError } from '../chain/status.ts'
+import { checkUrl } from '../apiserver/configuration/client-config.ts'
+import { ObjectField } from '../apiserver/kinds/validation/field.ts'
+import { causeText, type FieldError } from '../apiserver/status.ts'
 
 /** All errors that the API server's validation reports for a webhook URL. */
 export function urlFaults(url: string): string[] {

@@ -1,5 +1,5 @@
-import { objectAt, objectsAt, stringAt, stringsAt } from '../chain/fields.ts'
-import { criteriaOf } from '../chain/match.ts'
+import { objectAt, objectsAt, stringAt, stringsAt } from '../apiserver/fields.ts'
+import { criteriaOf } from '../apiserver/match.ts'
 import type { JsonObject } from '../json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '../limits/review.ts'
 import type { LabelSelector, ResourceRule } from '../policy/types.ts'

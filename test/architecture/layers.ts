@@ -3,16 +3,17 @@
  * other. `*` stands for the files directly in the folder.
  */
 export const LAYERS: Readonly<Record<string, string>> = {
+  '.': 'shared < functions < cli',
   shared:
-    '* limits yaml < admission < cel < image < registry cluster < signature < outcome < policy < engine < chain < webhook report < scan',
+    '* limits yaml < admission < cel < image < registry cluster < signature < seal < policy < engine < apiserver < webhook reports < scan',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
-  'shared/engine': 'facts < * existing hand-over messages',
-  'shared/chain':
+  'shared/engine': 'host-calls < * existing hand-over messages',
+  'shared/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/scan': '* < read blame memo images waivers < cluster < judge < fix reports',
-  functions:
-    'deployment < platform < door < policy-bundle < apps < entries < disk < config < publish < local < browser public < cli',
+  functions: 'deployment < adapters < door events < policy-bundle < apps < runtimes',
+  cli: 'files < config < signing < emulators < pages module < common commands < *',
 }
 
 /** Folders that only the command line runs: no deployed function imports them, not even their types. */
@@ -21,22 +22,17 @@ export const COMMAND_LINE_ONLY = [
   'shared/cel/release',
   'shared/policy/document',
   'shared/policy/compile',
-  'shared/chain',
+  'shared/apiserver',
   'shared/webhook',
   'shared/scan',
-  'functions/disk',
-  'functions/config',
-  'functions/publish',
-  'functions/local',
-  'functions/browser',
-  'functions/public',
-  'functions/cli',
+  'cli',
 ]
 
 /** The position of a file among the layers of a folder: -1 where they do not name it, undefined where it is outside the folder. */
 export function layerOf(file: string, folder: string): number | undefined {
-  if (!file.startsWith(`${folder}/`)) return undefined
-  const [first = '', ...below] = file.slice(folder.length + 1).split('/')
+  const prefix = folder === '.' ? '' : `${folder}/`
+  if (!file.startsWith(prefix)) return undefined
+  const [first = '', ...below] = file.slice(prefix.length).split('/')
   const name = below.length === 0 ? '*' : first
   return LAYERS[folder]?.split(' < ').findIndex((layer) => layer.split(' ').includes(name))
 }

@@ -1,14 +1,14 @@
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/door/app.ts'
-import { toLambdaHandler } from '#functions/entries/lambda/handler.ts'
-import { nodeHash } from '#functions/platform/hash-node.ts'
+import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { sealContext } from '#shared/outcome/context.ts'
-import { secretKeyRing } from '#shared/outcome/keyring.ts'
-import { openSeal, sealOutcomes } from '#shared/outcome/seal.ts'
+import { sealContext } from '#shared/seal/context.ts'
+import { secretKeyRing } from '#shared/seal/keyring.ts'
+import { openSeal, sealOutcomes } from '#shared/seal/seal.ts'
 import {
   callFor,
   createWorld,

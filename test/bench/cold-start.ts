@@ -1,4 +1,4 @@
-import { measureFirstAnswers } from '#functions/cli/build/first-answer.ts'
+import { measureFirstAnswers } from '#cli/commands/build/first-answer.ts'
 
 /** Milliseconds to the first answer. The build's budgets are looser, so that noise fails no build. */
 const TARGETS = { 'lambda/validate': 50, 'lambda/mutate': 90 } as const

@@ -1,6 +1,6 @@
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import type { PolicyEvent } from '#shared/report/event.ts'
+import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'

@@ -1,8 +1,8 @@
 import type { Page } from 'playwright-core'
 import { beforeAll, expect, test } from 'vitest'
-import { POD, validatingPolicy, webhook } from '#functions/browser/playground/examples/parts.ts'
-import { TOUR } from '#functions/browser/playground/examples/webhooks.ts'
-import type { PlaygroundState } from '#functions/browser/playground/state.ts'
+import { POD, validatingPolicy, webhook } from '#cli/pages/playground/examples/parts.ts'
+import { TOUR } from '#cli/pages/playground/examples/webhooks.ts'
+import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 

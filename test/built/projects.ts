@@ -2,11 +2,11 @@ import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
 import { cp, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect } from 'vitest'
-import type { KmsEmulator } from '#functions/local/kms/server.ts'
-import { kmsSigner, localSigner, type Signer } from '#functions/local/publish/signer.ts'
+import type { KmsEmulator } from '#cli/emulators/kms/server.ts'
+import { kmsSigner, localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { countersign } from '#test/functions/cli/harness.ts'
 
 /** A project in a folder, ready to be built. */
 export interface Project {

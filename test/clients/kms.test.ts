@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe } from 'vitest'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { kmsContract } from '#test/functions/platform/kms/contract.ts'
+import { kmsContract } from '#test/functions/adapters/kms/contract.ts'
 import { serveMoto } from './parts/moto.ts'
 
 describe.skipIf(isMissing('moto_server'))('the KMS client on moto', () => {

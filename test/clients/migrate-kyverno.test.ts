@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { isMissing } from '#test/cluster/parts/programs.ts'
-import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { MATCHING_ROWS } from '#test/functions/cli/migrate/matching-rows.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { MATCHING_ROWS } from '#test/cli/commands/migrate/matching-rows.ts'
 import {
   IMAGES,
   PREDICATES,
   SCAN,
   SIGNATURE_ROWS,
-} from '#test/functions/cli/migrate/signature-rows.ts'
-import { clusterPolicy, keys, migrated, type Workload } from '#test/functions/cli/migrate/world.ts'
+} from '#test/cli/commands/migrate/signature-rows.ts'
+import { clusterPolicy, keys, migrated, type Workload } from '#test/cli/commands/migrate/world.ts'
+import { isMissing } from '#test/cluster/parts/programs.ts'
+import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
 import { COSIGN_2, LACKS_SIGNERS, type Signers, startSigners } from './parts/evidence.ts'
 import { applyKyverno, type KyvernoVerdict } from './parts/kyverno.ts'

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { streamOf } from '#test/cli/commands/report-logs.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { eventWith } from '#test/fakes/sink.ts'
-import { countersign } from '#test/functions/cli/harness.ts'
-import { streamOf } from '#test/functions/cli/report-logs.ts'
 import { serveMoto } from './parts/moto.ts'
 
 const GROUP = '/aws/lambda/countersign-prod-validate'

@@ -6,9 +6,9 @@ import {
   KMSClient,
 } from '@aws-sdk/client-kms'
 import { beforeAll, expect, test } from 'vitest'
-import { startKms } from '#functions/local/kms/server.ts'
-import { toPem } from '#functions/local/pem.ts'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { startKms } from '#cli/emulators/kms/server.ts'
+import { toPem } from '#cli/emulators/pem.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'
 import { serveMoto } from './parts/moto.ts'

@@ -1,6 +1,6 @@
 import { chmodSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'

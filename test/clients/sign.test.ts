@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { policyText } from '#functions/cli/init/files.ts'
-import { pushMultiArchImage } from '#functions/local/publish/image.ts'
+import { policyText } from '#cli/commands/init/files.ts'
+import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   cosign,

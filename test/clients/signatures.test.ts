@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { pushMultiArchImage } from '#functions/local/publish/image.ts'
+import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import {
   COSIGN_2,

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { policyText } from '#functions/cli/init/files.ts'
-import { pushImage } from '#functions/local/publish/image.ts'
+import { policyText } from '#cli/commands/init/files.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { pem, type Workload } from '#test/cli/commands/migrate/world.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { pem, type Workload } from '#test/functions/cli/migrate/world.ts'
 import { LACKS_SIGNERS, startSigners } from './parts/evidence.ts'
 import { applyKyverno, type KyvernoVerdict } from './parts/kyverno.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { openTerminal, reroutedTo } from '#test/docs/terminal.ts'

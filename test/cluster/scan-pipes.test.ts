@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ScanReport } from '#shared/scan/report.ts'
+import { good, POLICY, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { ROOT } from '#test/docs/pages.ts'
-import { good, POLICY, policyOf } from '#test/functions/cli/scan/samples.ts'
 import { isMissing } from './parts/programs.ts'
 import { Workspace } from './parts/workspace.ts'
 

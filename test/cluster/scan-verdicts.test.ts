@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fixFiles } from '#shared/scan/fix/files.ts'
 import { fleetManifests, fleetPolicies } from '#test/shared/scan/fleet.ts'
 import { SERVER_MADE } from '#test/shared/scan/judge/rows.ts'

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import {
   type Edits,
   edited,
@@ -7,8 +7,8 @@ import {
   SAMPLES,
   sample,
   spoilings,
-} from '#test/shared/chain/kinds/objects/samples.ts'
-import { TABLES } from '#test/shared/chain/kinds/objects/tables.ts'
+} from '#test/shared/apiserver/kinds/objects/samples.ts'
+import { TABLES } from '#test/shared/apiserver/kinds/objects/tables.ts'
 import { startApiServer } from './parts/control-plane.ts'
 import { MISSING } from './parts/programs.ts'
 import { twins } from './parts/twins.ts'

@@ -1,5 +1,5 @@
-import { withMetadata } from '#shared/chain/fields.ts'
-import type { ChainResult } from '#shared/chain/types.ts'
+import { withMetadata } from '#shared/apiserver/fields.ts'
+import type { ChainResult } from '#shared/apiserver/types.ts'
 import { isJsonEqual, parseJson, stringifyJson } from '#shared/json.ts'
 import { filledIn, type Recorded } from './chain-play.ts'
 

@@ -1,7 +1,7 @@
-import type { Answerer } from '#shared/chain/answerer.ts'
-import { scriptedAnswerer, scriptedReply } from '#shared/chain/answers/scripted.ts'
-import { loadChain } from '#shared/chain/server/load.ts'
-import type { ChainResult } from '#shared/chain/types.ts'
+import type { Answerer } from '#shared/apiserver/answerer.ts'
+import { scriptedAnswerer, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
+import { loadChain } from '#shared/apiserver/server/load.ts'
+import type { ChainResult } from '#shared/apiserver/types.ts'
 import { parseJson, stringifyJson } from '#shared/json.ts'
 import { Random } from '#test/generator/random.ts'
 

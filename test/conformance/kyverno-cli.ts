@@ -9,9 +9,9 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { clusterOf } from '#functions/cli/test/cluster.ts'
-import { liveFor } from '#functions/cli/test/live.ts'
-import { runTest, type TestRun } from '#functions/cli/test/run.ts'
+import { clusterOf } from '#cli/commands/test/cluster.ts'
+import { liveFor } from '#cli/commands/test/live.ts'
+import { runTest, type TestRun } from '#cli/commands/test/run.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import {

@@ -1,5 +1,5 @@
-import type { Signer } from '#functions/local/publish/signer.ts'
-import { LocalSigstore } from '#functions/local/sigstore/authority.ts'
+import type { Signer } from '#cli/emulators/publish/signer.ts'
+import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { type Minted, mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries, type Registries } from '#test/fakes/registries.ts'

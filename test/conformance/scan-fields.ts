@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type PolicyPrograms, programsOf } from '#shared/chain/policies/compile.ts'
+import { type PolicyPrograms, programsOf } from '#shared/apiserver/policies/compile.ts'
 import { type JsonObject, parseJson } from '#shared/json.ts'
 import { faultyFields } from '#shared/scan/blame/fields.ts'
 import { asWritten } from '#shared/scan/blame/written.ts'

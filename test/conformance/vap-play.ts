@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
-import { loadChain } from '#shared/chain/server/load.ts'
-import type { AdmissionChain, ChainResult } from '#shared/chain/types.ts'
+import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { loadChain } from '#shared/apiserver/server/load.ts'
+import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
 import { parseJson } from '#shared/json.ts'
-import { STARTED_AT } from '#test/shared/chain/play.ts'
+import { STARTED_AT } from '#test/shared/apiserver/play.ts'
 import type { Recorded } from './chain-play.ts'
 
 /** The records of a file in `vap/live`. */

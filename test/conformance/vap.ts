@@ -1,4 +1,4 @@
-import type { AdmissionChain } from '#shared/chain/types.ts'
+import type { AdmissionChain } from '#shared/apiserver/types.ts'
 import { canonicalJson, parseJson } from '#shared/json.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
+import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import { MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { deploymentOf, serve, TOKEN } from './deploy.ts'

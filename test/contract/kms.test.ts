@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
+import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import { bothPhases } from './app.ts'
 import { opened, TARGETS } from './targets.ts'
 import { createWorld, type World } from './world.ts'

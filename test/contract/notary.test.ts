@@ -1,9 +1,9 @@
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
-import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { type EnvelopeOptions, mintEnvelope } from '#test/fakes/notary.ts'
 import {
   askAt,

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { signerOf } from '#functions/cli/bundle/sign.ts'
-import { payloadOf, signedBundle } from '#functions/cli/bundle/write.ts'
+import { signerOf } from '#cli/commands/bundle/sign.ts'
+import { payloadOf, signedBundle } from '#cli/commands/bundle/write.ts'
+import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { type KmsEmulator, startKms } from '#functions/local/kms/server.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Schema } from '#functions/config/json-schema.ts'
+import type { Schema } from '#cli/config/json-schema.ts'
 
 /** A key of the config, at any depth. */
 export interface ConfigKey {

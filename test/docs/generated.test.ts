@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { CONFIG_SCHEMA } from '#functions/config/schema/root.ts'
+import { CONFIG_SCHEMA } from '#cli/config/schema/root.ts'
 import { configReference, keysOf } from './config-reference.ts'
 import { helpTexts } from './help.ts'
 import { ROOT, readPage } from './pages.ts'

@@ -1,4 +1,4 @@
-import { countersign } from '#test/functions/cli/harness.ts'
+import { countersign } from '#test/cli/harness.ts'
 
 /** The `--help` of a command and of all below it, by names such as `countersign tokens new`. */
 export async function helpTexts(

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { parse, stringify } from 'yaml'
-import { countersign } from '#test/functions/cli/harness.ts'
+import { countersign } from '#test/cli/harness.ts'
 import type { Block } from './pages.ts'
 
 /** Stands for the reader's own token hash in the examples. */

@@ -5,7 +5,7 @@ import { ROOT } from '#test/architecture/imports.ts'
 import { COMMAND_LINE_ONLY, LAYERS } from '#test/architecture/layers.ts'
 import { deadReferences } from './references.ts'
 
-const FOLDERS = ['.ci', 'docs', 'functions', 'infra', 'shared', 'test']
+const FOLDERS = ['.ci', 'cli', 'docs', 'functions', 'infra', 'shared', 'test']
 const AT_ROOT = [
   'README.md',
   'CHANGELOG.md',
@@ -70,7 +70,7 @@ describe('the page about the architecture', () => {
   })
 
   test('marks the folders that no function reaches', () => {
-    const marked = [...page.matchAll(/^ +([\w-]+)\/ +○/gm)].map(([, name]) => name)
+    const marked = [...page.matchAll(/^ *([\w-]+)\/ +○/gm)].map(([, name]) => name)
     expect(marked.sort()).toEqual(COMMAND_LINE_ONLY.map((folder) => path.basename(folder)).sort())
   })
 })

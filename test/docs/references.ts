@@ -1,6 +1,6 @@
 import path from 'node:path'
 // A page of the user's project, not of ours.
-import { STEPS_FILE } from '#functions/cli/init/targets/parts.ts'
+import { STEPS_FILE } from '#cli/commands/init/targets/parts.ts'
 
 /** The texts of a project by their paths from its root. */
 export type Project = ReadonlyMap<string, string>
@@ -10,7 +10,7 @@ const ADDRESS = /https?:\/\/\S+/g
 const LINK = /\]\((?![a-z]+:)([^)\s]+)\)/g
 const PAGE = /(?<![\w$}*./-])[\w./-]+\.md\b(?:#[\w-]+)?/g
 const SOURCE =
-  /(?<![\w$}*./#-])(?:[\w-][\w./-]*\.ts\b|(?:shared|functions|test|infra)\/(?!node_modules)(?:[\w-]+\/)+(?![\w*<]))/g
+  /(?<![\w$}*./#-])(?:[\w-][\w./-]*\.ts\b|(?:shared|functions|cli|test|infra)\/(?!node_modules)(?:[\w-]+\/)+(?![\w*<]))/g
 const COMMENT = /^\s*(?:\/\*\*|\*|\/\/|#) .*$/gm
 /** A section of something that is not named, and an issue by its number alone. */
 const UNNAMED = /\bspecs[ /]\d[\d.]*|\bissue #?\d{1,2}\b/g

@@ -1,5 +1,5 @@
 import type { App, Incoming } from '#functions/door/exchange.ts'
-import { answerRequest } from '#functions/entries/web.ts'
+import { answerRequest } from '#functions/runtimes/web.ts'
 
 /** What an adapter may add to a request. */
 export type Told = Partial<Omit<Incoming, 'method' | 'url' | 'header'>>

@@ -1,5 +1,5 @@
-import * as der from '#functions/local/der.ts'
-import { digestOf, type Pair, signWith, spkiOf, uint } from '#functions/local/sigstore/keys.ts'
+import * as der from '#cli/emulators/der.ts'
+import { digestOf, type Pair, signWith, spkiOf, uint } from '#cli/emulators/sigstore/keys.ts'
 import { concat, utf8 } from '#shared/bytes.ts'
 import { type CertificateOptions, extension, type Minted, mint } from '#test/fakes/pki.ts'
 import { ISSUER, type Json, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'

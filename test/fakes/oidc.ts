@@ -1,6 +1,6 @@
 import { ok } from 'node:assert'
 import { createHash, randomUUID, sign, verify } from 'node:crypto'
-import { newPair } from '#functions/local/sigstore/keys.ts'
+import { newPair } from '#cli/emulators/sigstore/keys.ts'
 import { startEndpoints } from './endpoints.ts'
 
 export const EMAIL = 'dev@example.com'

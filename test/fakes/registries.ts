@@ -1,4 +1,4 @@
-import { type LocalRegistry, startRegistry } from '#functions/local/registry/server.ts'
+import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
 /** In-process registries that stand in for any host name, such as `ghcr.io`. */

@@ -1,3 +1,6 @@
+import type { DevCertificates } from '#cli/emulators/tls.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
 import { createMutateApp } from '#functions/apps/mutate.ts'
 import { createValidateApp } from '#functions/apps/validate.ts'
 import {
@@ -6,10 +9,7 @@ import {
   parseDeployment,
 } from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/door/exchange.ts'
-import { startNodeServer } from '#functions/entries/node.ts'
-import type { DevCertificates } from '#functions/local/tls.ts'
-import { nodeHash } from '#functions/platform/hash-node.ts'
-import type { Platform } from '#functions/platform/ports.ts'
+import { startNodeServer } from '#functions/runtimes/node.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'

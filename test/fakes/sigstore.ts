@@ -1,14 +1,14 @@
 import {
   type SigstoreBundleOptions as AnyBundle,
   LocalSigstore,
-} from '#functions/local/sigstore/authority.ts'
-import type { LogSubmission } from '#functions/local/sigstore/log.ts'
+} from '#cli/emulators/sigstore/authority.ts'
+import type { LogSubmission } from '#cli/emulators/sigstore/log.ts'
 
-/** The Sigstore of `functions/local`, at a fixed time and with documents that tests change at will. */
+/** The Sigstore of `cli/emulators`, at a fixed time and with documents that tests change at will. */
 
-export { ARTIFACT, ISSUER, SUBJECT } from '#functions/local/sigstore/authority.ts'
-export type { LeafOptions, Names } from '#functions/local/sigstore/certificate.ts'
-export { pairOf } from '#functions/local/sigstore/keys.ts'
+export { ARTIFACT, ISSUER, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
+export type { LeafOptions, Names } from '#cli/emulators/sigstore/certificate.ts'
+export { pairOf } from '#cli/emulators/sigstore/keys.ts'
 
 /** Seconds: when everything here is signed. */
 export const SIGNED_AT = 1_750_000_000

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { afterAll, expect, test } from 'vitest'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { serverFile, startServe } from '#test/cluster/parts/serve.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'

@@ -1,5 +1,5 @@
+import { fetchFrom } from '#functions/adapters/ports.ts'
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
-import { fetchFrom } from '#functions/platform/ports.ts'
 import { MAX_ETAG_CHARS, MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { asBundleFault, unavailable } from '../faults.ts'

@@ -1,5 +1,5 @@
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import type { Platform } from '#functions/platform/ports.ts'
 import type { Bytes } from '#shared/bytes.ts'
 
 /** The result of a conditional fetch. */

@@ -7,7 +7,7 @@ import { imagesOf } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
-import { learnNamespace } from '../facts/namespace.ts'
+import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../isolate.ts'
 
 /**

@@ -5,8 +5,8 @@ import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { mayBringUnlisted } from '../../policy/update/unlisted-images.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
-import type { Inquiry } from '../facts/inquiry.ts'
-import type { CallLedger } from '../facts/ledger.ts'
+import type { Inquiry } from '../host-calls/inquiry.ts'
+import type { CallLedger } from '../host-calls/ledger.ts'
 import { requireEvidence } from '../required.ts'
 
 /**

@@ -6,7 +6,7 @@ import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
-import { learnNamespace } from '../facts/namespace.ts'
+import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../isolate.ts'
 import { isPod } from '../pinning.ts'
 

@@ -1,17 +1,17 @@
 import { isPatchable } from '../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import { policyKey } from '../../policy/types.ts'
 import {
   annotationOf,
   hasAnnotations,
   OUTCOMES_ANNOTATION,
   SEAL_ANNOTATION,
-} from '../../outcome/annotation.ts'
-import { sealContext } from '../../outcome/context.ts'
-import { FactSet } from '../../outcome/facts.ts'
-import { openSeal } from '../../outcome/seal.ts'
-import type { KeyRing, Opened, OutcomeRecord, Outcomes } from '../../outcome/types.ts'
-import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { policyKey } from '../../policy/types.ts'
+} from '../../seal/annotation.ts'
+import { sealContext } from '../../seal/context.ts'
+import { FactSet } from '../../seal/facts.ts'
+import { openSeal } from '../../seal/seal.ts'
+import type { KeyRing, Opened, OutcomeRecord, Outcomes } from '../../seal/types.ts'
 import type { Finding } from '../evaluation.ts'
 import type { EngineCall } from '../types.ts'
 

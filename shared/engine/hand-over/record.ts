@@ -1,6 +1,6 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { annotationOf, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../outcome/annotation.ts'
-import { readOutcomes, recordHash } from '../../outcome/record.ts'
+import { annotationOf, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
+import { readOutcomes, recordHash } from '../../seal/record.ts'
 import type { HandOver } from './open.ts'
 
 /**

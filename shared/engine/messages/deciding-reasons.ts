@@ -5,7 +5,7 @@ import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { Exemptions, Finding, Reason } from '../evaluation.ts'
-import { type CallLedger, newPass } from '../facts/ledger.ts'
+import { type CallLedger, newPass } from '../host-calls/ledger.ts'
 
 /** What the findings were evaluated on. */
 export interface Evaluated {

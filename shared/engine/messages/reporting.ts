@@ -3,8 +3,8 @@ import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type FailedImage, type PolicyResult, truncate } from '../../policy/denial-message.ts'
 import { policyKey } from '../../policy/types.ts'
 import type { Finding } from '../evaluation.ts'
-import type { Inquiry } from '../facts/inquiry.ts'
 import type { SealUse } from '../hand-over/open.ts'
+import type { Inquiry } from '../host-calls/inquiry.ts'
 import type { PinningFailure } from '../pinning.ts'
 
 /** Reasons given as warnings on one denial: enough to act on, few enough to read. */

@@ -1,8 +1,8 @@
-import type { ChainContext } from '../../chain/context.ts'
-import type { ExpressionInput } from '../../chain/expressions/activation.ts'
-import { authorizerHost } from '../../chain/expressions/authorizer.ts'
-import type { AdmissionExpression } from '../../chain/expressions/compile.ts'
-import type { PolicyPrograms } from '../../chain/policies/compile.ts'
+import type { ChainContext } from '../../apiserver/context.ts'
+import type { ExpressionInput } from '../../apiserver/expressions/activation.ts'
+import { authorizerHost } from '../../apiserver/expressions/authorizer.ts'
+import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts'
+import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
 import {
   MAX_FAULTY_FIELDS,

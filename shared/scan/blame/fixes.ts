@@ -1,4 +1,4 @@
-import { DecodeError, type ServedKind } from '../../chain/catalog.ts'
+import { DecodeError, type ServedKind } from '../../apiserver/catalog.ts'
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
 import { MAX_REMEMBERED_FIXES } from '../../limits/blame.ts'
 import type { FieldFix, FieldSteps } from '../report.ts'

@@ -1,9 +1,9 @@
+import { activationOf, type ExpressionInput } from '../../apiserver/expressions/activation.ts'
+import { plannerOf } from '../../apiserver/expressions/compile.ts'
 import type { Program } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
 import type { Budget, Host } from '../../cel/types.ts'
 import { CelError, type CelResult, isMap, mapEntries } from '../../cel/values.ts'
-import { activationOf, type ExpressionInput } from '../../chain/expressions/activation.ts'
-import { plannerOf } from '../../chain/expressions/compile.ts'
 import { MAX_BLAME_COST } from '../../limits/blame.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import {

@@ -1,10 +1,10 @@
+import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts'
+import type { PolicyVariables } from '../../apiserver/expressions/evaluate.ts'
 import type { CallNode, FoldNode, IdentNode, Node, SelectNode } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import type { Program } from '../../cel/run/program.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
 import { childrenOf } from '../../cel/tree.ts'
-import type { AdmissionExpression } from '../../chain/expressions/compile.ts'
-import type { PolicyVariables } from '../../chain/expressions/evaluate.ts'
 
 /** What a term depends on besides literals and the object's kind, as bits. */
 export const READS = { fields: 1, params: 2, request: 4, authorizer: 8 } as const

@@ -1,6 +1,6 @@
+import { canonicalQuantity } from '../../apiserver/kinds/go/quantity.ts'
 import { parseQuantity } from '../../cel/library/quantity.ts'
 import { CelError } from '../../cel/values.ts'
-import { canonicalQuantity } from '../../chain/kinds/go/quantity.ts'
 import {
   isJsonEqual,
   isJsonObject,

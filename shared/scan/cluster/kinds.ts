@@ -1,7 +1,7 @@
-import { ADMISSION_GROUP, groupVersionOf } from '../../chain/api-version.ts'
-import { stringAt } from '../../chain/fields.ts'
-import { isImagePolicy } from '../../chain/input/objects.ts'
-import type { InputObject } from '../../chain/source.ts'
+import { ADMISSION_GROUP, groupVersionOf } from '../../apiserver/api-version.ts'
+import { stringAt } from '../../apiserver/fields.ts'
+import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import type { InputObject } from '../../apiserver/source.ts'
 
 export const POLICY = 'ValidatingAdmissionPolicy'
 export const BINDING = `${POLICY}Binding`

@@ -1,5 +1,5 @@
-import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../../chain/fields.ts'
-import { lastApplied } from '../../chain/merge/last-applied.ts'
+import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../../apiserver/fields.ts'
+import { lastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { JsonObject, JsonValue } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { ScanRemarks } from '../remarks.ts'

@@ -1,4 +1,4 @@
-import type { InputFault } from '../../chain/source.ts'
+import type { InputFault } from '../../apiserver/source.ts'
 import { grouped } from '../../grouped.ts'
 import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
 import type { ScanFile, ScanInput } from '../input.ts'

@@ -1,5 +1,5 @@
 import { evaluateAll, type Finding } from '../../engine/evaluation.ts'
-import { attestorsOf } from '../../engine/facts/call-parts.ts'
+import { attestorsOf } from '../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../engine/messages/reporting.ts'
 import { MAX_PROBED_IMAGES } from '../../limits/scan-images.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'

@@ -1,11 +1,11 @@
-import { objectAt, objectsAt, stringAt, withFields } from '../../chain/fields.ts'
+import { objectAt, objectsAt, stringAt, withFields } from '../../apiserver/fields.ts'
 import {
   compileImagePolicies,
   imagePolicyKey,
   isException,
-} from '../../chain/input/image-policies.ts'
-import { isImagePolicy } from '../../chain/input/objects.ts'
-import type { InputFault, InputObject } from '../../chain/source.ts'
+} from '../../apiserver/input/image-policies.ts'
+import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import type { InputFault, InputObject } from '../../apiserver/source.ts'
 import { canonicalJson } from '../../json.ts'
 import { isPolicyKind } from '../../policy/document/kinds.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'

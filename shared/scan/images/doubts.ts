@@ -1,12 +1,12 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
-import { CallLedger } from '../../engine/facts/ledger.ts'
-import { ABOUT_IMAGES } from '../../engine/facts/rare-calls.ts'
-import type { Pass } from '../../engine/facts/types.ts'
-import { FactSet } from '../../outcome/facts.ts'
+import { CallLedger } from '../../engine/host-calls/ledger.ts'
+import { ABOUT_IMAGES } from '../../engine/host-calls/rare-calls.ts'
+import type { Pass } from '../../engine/host-calls/types.ts'
 import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
+import { FactSet } from '../../seal/facts.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
 
 export const NO_REGISTRY =

@@ -1,4 +1,4 @@
-import type { InputObject } from '../../chain/source.ts'
+import type { InputObject } from '../../apiserver/source.ts'
 import { policiesFor } from '../../engine/selection.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'
 import { describePolicy } from '../describe.ts'

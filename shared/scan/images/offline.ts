@@ -1,4 +1,4 @@
-import type { InputObject } from '../../chain/source.ts'
+import type { InputObject } from '../../apiserver/source.ts'
 import { STAND_IN_SETTINGS } from '../../policy/document/stand-in.ts'
 import type { ImageJudge } from '../ports.ts'
 

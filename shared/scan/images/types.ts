@@ -1,5 +1,5 @@
 import type { HttpClient } from '../../cluster/types.ts'
-import type { Live } from '../../engine/facts/types.ts'
+import type { Live } from '../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../engine/isolate.ts'
 import type { LoadOptions } from '../../policy/document/options.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'

@@ -1,4 +1,4 @@
-import { fieldAt } from '../../chain/fields.ts'
+import { fieldAt } from '../../apiserver/fields.ts'
 import type { JsonObject, JsonValue } from '../../json.ts'
 import type { FieldSteps } from '../report.ts'
 

@@ -1,7 +1,7 @@
-import type { ChainContext, ClusterState } from '../../chain/context.ts'
-import { bareNamespace, givenNamespace } from '../../chain/server/cluster.ts'
-import { pastContext } from '../../chain/server/stored.ts'
-import { StatusError } from '../../chain/status.ts'
+import type { ChainContext, ClusterState } from '../../apiserver/context.ts'
+import { bareNamespace, givenNamespace } from '../../apiserver/server/cluster.ts'
+import { pastContext } from '../../apiserver/server/stored.ts'
+import { StatusError } from '../../apiserver/status.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
 import { namespaceDoubt } from './guesses.ts'
 

@@ -1,4 +1,4 @@
-import type { StepLabel } from '../../chain/policies/select.ts'
+import type { StepLabel } from '../../apiserver/policies/select.ts'
 import type { UnplacedFinding } from '../ports.ts'
 import { API_SERVER } from '../report.ts'
 

@@ -1,4 +1,4 @@
-import { nameOf, stringAt } from '../../chain/fields.ts'
+import { nameOf, stringAt } from '../../apiserver/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ScanManifest } from '../input.ts'
 import type { ScanFinding, ScannedObject } from '../report.ts'

@@ -1,18 +1,18 @@
-import type { RequestAttributes } from '../../chain/context.ts'
-import type { ExpressionInput } from '../../chain/expressions/activation.ts'
-import { Evaluator } from '../../chain/expressions/evaluate.ts'
-import { NAMESPACES } from '../../chain/match.ts'
-import type { PolicyPrograms } from '../../chain/policies/compile.ts'
-import { namespaceSupplier } from '../../chain/policies/namespace.ts'
-import { type PolicyInvocation, underFailurePolicy } from '../../chain/policies/select.ts'
+import type { RequestAttributes } from '../../apiserver/context.ts'
+import type { ExpressionInput } from '../../apiserver/expressions/activation.ts'
+import { Evaluator } from '../../apiserver/expressions/evaluate.ts'
+import { NAMESPACES } from '../../apiserver/match.ts'
+import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
+import { namespaceSupplier } from '../../apiserver/policies/namespace.ts'
+import { type PolicyInvocation, underFailurePolicy } from '../../apiserver/policies/select.ts'
 import {
   isCounted,
   isDenying,
   type PolicyFailure,
   type PolicyFindings,
   validate,
-} from '../../chain/policies/validate.ts'
-import { convertedTo } from '../../chain/review.ts'
+} from '../../apiserver/policies/validate.ts'
+import { convertedTo } from '../../apiserver/review.ts'
 import type { JsonObject } from '../../json.ts'
 import { faultyFields } from '../blame/fields.ts'
 import { asWritten } from '../blame/written.ts'

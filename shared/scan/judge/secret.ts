@@ -1,5 +1,5 @@
+import { objectAt } from '../../apiserver/fields.ts'
 import { fromBase64, toBase64, utf8 } from '../../bytes.ts'
-import { objectAt } from '../../chain/fields.ts'
 import type { JsonObject } from '../../json.ts'
 
 /** Anything shorter turns up in a message by chance. */

@@ -1,11 +1,11 @@
-import type { RequestAttributes } from '../../chain/context.ts'
-import { fieldAt } from '../../chain/fields.ts'
-import { matchRequest, NAMESPACES } from '../../chain/match.ts'
+import type { RequestAttributes } from '../../apiserver/context.ts'
+import { fieldAt } from '../../apiserver/fields.ts'
+import { matchRequest, NAMESPACES } from '../../apiserver/match.ts'
 import {
   type PolicyInvocation,
   type PolicySelection,
   selectPolicies,
-} from '../../chain/policies/select.ts'
+} from '../../apiserver/policies/select.ts'
 import { MAX_REMEMBERED_SELECTIONS } from '../../limits/scan-results.ts'
 import type { PolicyInForce } from '../cluster/bindings.ts'
 import type { PolicyJudgement } from '../ports.ts'

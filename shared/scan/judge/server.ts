@@ -1,13 +1,22 @@
-import { scriptedAnswerer } from '../../chain/answers/scripted.ts'
-import type { ClusterState, RequestAttributes } from '../../chain/context.ts'
-import { nameOf, stringAt } from '../../chain/fields.ts'
-import { fixedRandom } from '../../chain/generated.ts'
-import { mergedList } from '../../chain/input/cluster.ts'
-import { stepsOf } from '../../chain/input/objects.ts'
-import { NAMESPACES } from '../../chain/match.ts'
-import { namespaceAssumption, SYSTEM_NAMESPACES, storageKeyOf } from '../../chain/server/cluster.ts'
-import { type GroupResource, resourceText } from '../../chain/status.ts'
-import type { AdmissionChain, ChainObserver, ChainRequest, ChainResult } from '../../chain/types.ts'
+import { scriptedAnswerer } from '../../apiserver/answers/scripted.ts'
+import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
+import { nameOf, stringAt } from '../../apiserver/fields.ts'
+import { fixedRandom } from '../../apiserver/generated.ts'
+import { mergedList } from '../../apiserver/input/cluster.ts'
+import { stepsOf } from '../../apiserver/input/objects.ts'
+import { NAMESPACES } from '../../apiserver/match.ts'
+import {
+  namespaceAssumption,
+  SYSTEM_NAMESPACES,
+  storageKeyOf,
+} from '../../apiserver/server/cluster.ts'
+import { type GroupResource, resourceText } from '../../apiserver/status.ts'
+import type {
+  AdmissionChain,
+  ChainObserver,
+  ChainRequest,
+  ChainResult,
+} from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
 import type { UnplacedFinding } from '../ports.ts'
 import type { ScanRemarks } from '../remarks.ts'

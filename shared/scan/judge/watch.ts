@@ -1,4 +1,4 @@
-import { objectAt } from '../../chain/fields.ts'
+import { objectAt } from '../../apiserver/fields.ts'
 import { groupsOf } from '../../grouped.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import type { FieldSteps } from '../report.ts'

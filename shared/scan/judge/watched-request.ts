@@ -1,4 +1,4 @@
-import type { RequestAttributes } from '../../chain/context.ts'
+import type { RequestAttributes } from '../../apiserver/context.ts'
 import type { JsonObject } from '../../json.ts'
 import type { DoubtingContext } from './context.ts'
 import { CLIENT_DOUBT, guessedFields, OLD_DOUBT, USER_DOUBT } from './guesses.ts'

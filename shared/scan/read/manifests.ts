@@ -1,7 +1,7 @@
-import type { WrittenValue } from '../../chain/input/documents.ts'
-import { inputObjectOf } from '../../chain/input/objects.ts'
-import { eachObject, eachObjectOfKinds } from '../../chain/input/stream.ts'
-import type { InputFault } from '../../chain/source.ts'
+import type { WrittenValue } from '../../apiserver/input/documents.ts'
+import { inputObjectOf } from '../../apiserver/input/objects.ts'
+import { eachObject, eachObjectOfKinds } from '../../apiserver/input/stream.ts'
+import type { InputFault } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import { directivesOf, fieldRegion, templateOf } from './regions.ts'
 

@@ -1,4 +1,4 @@
-import type { WrittenValue } from '../../chain/input/documents.ts'
+import type { WrittenValue } from '../../apiserver/input/documents.ts'
 import type { Source } from '../../policy/document/places.ts'
 import { childOf, descend, type Outline } from '../../yaml/outline.ts'
 import { endOfMatch } from '../../yaml/parts.ts'

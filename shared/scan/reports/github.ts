@@ -1,4 +1,4 @@
-import type { InputPlace } from '../../chain/source.ts'
+import type { InputPlace } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
 import type { ScanReport } from '../report.ts'
 import { chunked } from './common/chunks.ts'

@@ -1,5 +1,5 @@
-import { counted, numberText } from '../../chain/display/numbers.ts'
-import type { InputFault } from '../../chain/source.ts'
+import { counted, numberText } from '../../apiserver/display/numbers.ts'
+import type { InputFault } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import {

@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../../chain/source.ts'
+import type { InputFault, InputPlace } from '../../apiserver/source.ts'
 import { MAX_RELATED_LOCATIONS } from '../../limits/scan-reports.ts'
 import { objectText } from '../names.ts'
 import type { FindingWaiver, ScanFinding, ScanPolicy, ScanReport } from '../report.ts'

@@ -1,4 +1,4 @@
-import type { InputFault } from '../../chain/source.ts'
+import type { InputFault } from '../../apiserver/source.ts'
 import { AdmissionError } from '../../errors.ts'
 import { parseJson } from '../../json.ts'
 import {

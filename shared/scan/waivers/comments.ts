@@ -1,4 +1,4 @@
-import type { InputFault } from '../../chain/source.ts'
+import type { InputFault } from '../../apiserver/source.ts'
 import type { ScanPolicy, ScanRegion } from '../report.ts'
 import { readDirective } from './directive.ts'
 import { Grant } from './grant.ts'

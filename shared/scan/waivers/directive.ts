@@ -1,6 +1,6 @@
+import type { InputFault } from '../../apiserver/source.ts'
 import { parseTimestamp } from '../../cel/library/time.ts'
 import { Timestamp } from '../../cel/values.ts'
-import type { InputFault } from '../../chain/source.ts'
 import type { ScanRegion } from '../report.ts'
 import type { GrantTerms } from './grant.ts'
 

@@ -1,6 +1,9 @@
-import { type CompiledConditions, compileConditions } from '../../chain/expressions/conditions.ts'
-import { nameOf, objectsAt, stringAt } from '../../chain/fields.ts'
-import type { InputFault, InputObject } from '../../chain/source.ts'
+import {
+  type CompiledConditions,
+  compileConditions,
+} from '../../apiserver/expressions/conditions.ts'
+import { nameOf, objectsAt, stringAt } from '../../apiserver/fields.ts'
+import type { InputFault, InputObject } from '../../apiserver/source.ts'
 import { type ExceptionSpec, exceptionDocument } from '../../policy/document/exception.ts'
 import { kindOf } from '../../policy/document/kinds.ts'
 import { Faults, formatPath } from '../../policy/document/shape.ts'

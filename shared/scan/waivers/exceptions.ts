@@ -1,5 +1,5 @@
-import type { ChainContext } from '../../chain/context.ts'
-import type { InputFault, InputObject } from '../../chain/source.ts'
+import type { ChainContext } from '../../apiserver/context.ts'
+import type { InputFault, InputObject } from '../../apiserver/source.ts'
 import { objectText } from '../names.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { ScanNotice, ScanPolicy } from '../report.ts'

@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../../chain/source.ts'
+import type { InputFault, InputPlace } from '../../apiserver/source.ts'
 import type { ScanManifest } from '../input.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type {

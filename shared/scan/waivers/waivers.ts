@@ -1,4 +1,4 @@
-import type { InputObject } from '../../chain/source.ts'
+import type { InputObject } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { ScanFinding } from '../report.ts'

@@ -1,5 +1,5 @@
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../outcome/annotation.ts'
 import { compareTexts, type LabelSelector } from '../../policy/types.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
 import { annotationGuardName, withStaticSuffix } from '../names.ts'
 import { distinctRules, hasUpdate, mainResources } from '../rules.ts'
 import type { Webhook, WebhookCondition, WebhookOptions, WebhookRule } from '../types.ts'

@@ -1,4 +1,4 @@
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../outcome/annotation.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
 import { failedOpenName, withStaticSuffix } from '../names.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { mainResources } from '../rules.ts'

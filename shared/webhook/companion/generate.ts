@@ -1,6 +1,6 @@
 import { compile } from '../../cel/compile/compile.ts'
 import { loadRegex } from '../../cel/regex/load.ts'
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../outcome/annotation.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
 import { webhookEnvironment } from '../conditions.ts'
 import { keepsDigestsOnly } from '../keep-digests.ts'
 import { NOT_OWNED } from '../owned.ts'

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import path from 'node:path'
-import type { DevCertificates } from '#functions/local/tls.ts'
+import type { DevCertificates } from '#cli/emulators/tls.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'
 import type { Images } from './images.ts'
 

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import pLimit from 'p-limit'
-import { pushImage } from '#functions/local/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import { serveProxy } from '#test/clients/parts/proxy.ts'
 import { serveRegistry } from '#test/clients/parts/registries.ts'
 import { succeeded, type Workspace } from '#test/cluster/parts/workspace.ts'

@@ -1,4 +1,4 @@
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'

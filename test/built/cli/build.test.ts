@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { countersign } from '#test/functions/cli/harness.ts'
+import { countersign } from '#test/cli/harness.ts'
 
 const INFRA = fileURLToPath(new URL('../../../infra', import.meta.url))
 

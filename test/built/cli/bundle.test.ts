@@ -2,8 +2,8 @@ import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { writeProject } from '#test/functions/cli/bundle-project.ts'
-import { countersign } from '#test/functions/cli/harness.ts'
+import { writeProject } from '#test/cli/commands/bundle-project.ts'
+import { countersign } from '#test/cli/harness.ts'
 
 const EXCEPTION = `apiVersion: policies.kyverno.io/v1
 kind: PolicyException

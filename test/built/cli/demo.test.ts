@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { playScenarios } from '#functions/cli/demo/command.ts'
-import { imagesOf, pod } from '#functions/cli/demo/pod.ts'
-import { admitted, type Played, play, type Scenario } from '#functions/cli/demo/scenario.ts'
-import { SCENARIOS } from '#functions/cli/demo/scenarios/all.ts'
-import { openStage, type Stage } from '#functions/cli/demo/stage.ts'
-import type { WebhookCall } from '#functions/local/apiserver/calls.ts'
-import type { Admission } from '#functions/local/apiserver/server.ts'
-import { countersign, recorder } from '#test/functions/cli/harness.ts'
+import { playScenarios } from '#cli/commands/demo/command.ts'
+import { imagesOf, pod } from '#cli/commands/demo/pod.ts'
+import { admitted, type Played, play, type Scenario } from '#cli/commands/demo/scenario.ts'
+import { SCENARIOS } from '#cli/commands/demo/scenarios/all.ts'
+import { openStage, type Stage } from '#cli/commands/demo/stage.ts'
+import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
+import type { Admission } from '#cli/emulators/apiserver/server.ts'
+import { countersign, recorder } from '#test/cli/harness.ts'
 
 let stage: Stage
 

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { countersign, tokenIn } from '#test/functions/cli/harness.ts'
+import { countersign, tokenIn } from '#test/cli/harness.ts'
 
 let folder: string
 

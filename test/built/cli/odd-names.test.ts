@@ -1,11 +1,11 @@
 import { mkdirSync, readdirSync, renameSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { writeProject } from '#test/functions/cli/bundle-project.ts'
-import { countersign } from '#test/functions/cli/harness.ts'
-import { scratch } from '#test/functions/cli/simulate/scratch.ts'
-import { imagePolicy } from '#test/functions/cli/simulate/signed-project.ts'
-import { POD } from '#test/shared/chain/input/manifests.ts'
+import { writeProject } from '#test/cli/commands/bundle-project.ts'
+import { scratch } from '#test/cli/commands/simulate/scratch.ts'
+import { imagePolicy } from '#test/cli/commands/simulate/signed-project.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { POD } from '#test/shared/apiserver/input/manifests.ts'
 
 const FOLDER = "my (new) prój #1 50% $x 'q' & [a]?"
 const FILE = 'team a/signed "images" `$x` \\ #2 ü.json'

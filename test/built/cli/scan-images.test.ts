@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import type { ScanReport } from '#shared/scan/report.ts'
-import { imagePolicy, signedProject } from '#test/functions/cli/simulate/signed-project.ts'
-import { manifest, TEMPLATE, workload } from '#test/shared/chain/input/manifests.ts'
+import { imagePolicy, signedProject } from '#test/cli/commands/simulate/signed-project.ts'
+import { manifest, TEMPLATE, workload } from '#test/shared/apiserver/input/manifests.ts'
 import { policy } from '#test/shared/scan/scanned.ts'
 
 const POLICY = 'policies/signed.yaml'

@@ -2,19 +2,19 @@ import { readdirSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { packTar } from 'modern-tar'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { librarySource } from '#functions/cli/scan/library/source.ts'
+import { librarySource } from '#cli/commands/scan/library/source.ts'
 import {
   OCI_MANIFEST,
   type PushedLayer,
   pushBlob,
   pushLayer,
   pushManifest,
-} from '#functions/local/publish/push.ts'
-import { startRegistry } from '#functions/local/registry/server.ts'
+} from '#cli/emulators/publish/push.ts'
+import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { sha256Digest, utf8 } from '#shared/bytes.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
-import { scratch } from '#test/functions/cli/simulate/scratch.ts'
-import { POD } from '#test/shared/chain/input/manifests.ts'
+import { scratch } from '#test/cli/commands/simulate/scratch.ts'
+import { POD } from '#test/shared/apiserver/input/manifests.ts'
 import { policy, yamlOf } from '#test/shared/scan/scanned.ts'
 
 const TEXT = yamlOf(policy('never', 'false'))

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { recordingFetch } from '#functions/cli/test/record.ts'
-import { scratch } from '#test/functions/cli/simulate/scratch.ts'
-import { imagePolicy, signedProject, TOKEN } from '#test/functions/cli/simulate/signed-project.ts'
-import { manifest, POD } from '#test/shared/chain/input/manifests.ts'
+import { recordingFetch } from '#cli/commands/test/record.ts'
+import { scratch } from '#test/cli/commands/simulate/scratch.ts'
+import { imagePolicy, signedProject, TOKEN } from '#test/cli/commands/simulate/signed-project.ts'
+import { manifest, POD } from '#test/shared/apiserver/input/manifests.ts'
 
 describe("a project's functions", () => {
   test('answer right after init', async () => {

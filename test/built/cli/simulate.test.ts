@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { signedProject } from '#test/functions/cli/simulate/signed-project.ts'
+import { signedProject } from '#test/cli/commands/simulate/signed-project.ts'
 
 test('built bundles answer with the policies built in, and are left as they are', async () => {
   const { run, simulate, read, write, registry, digest } = await signedProject()

@@ -6,10 +6,10 @@ import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import type { Result, Workspace } from '#test/cluster/parts/workspace.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
-import { countersign } from '#test/functions/cli/harness.ts'
 
 export const CLI = fileURLToPath(new URL('../../../dist/cli/countersign.mjs', import.meta.url))
 export const TOKEN = 'abcdefghijklmnopqrstuvwxyz234567'

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
+import { NAMESPACES, objectOf, type Workload, yamlOf } from '#test/cli/commands/migrate/world.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'
-import { NAMESPACES, objectOf, type Workload, yamlOf } from '#test/functions/cli/migrate/world.ts'
 import type { Signers } from './evidence.ts'
 
 interface ReportResult {

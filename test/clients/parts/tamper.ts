@@ -3,8 +3,8 @@ import {
   OCI_MANIFEST,
   type PushedLayer,
   pushReferrer,
-} from '#functions/local/publish/push.ts'
-import { pushAttestationTag, pushSignatureTag } from '#functions/local/publish/sign.ts'
+} from '#cli/emulators/publish/push.ts'
+import { pushAttestationTag, pushSignatureTag } from '#cli/emulators/publish/sign.ts'
 import { SIGNATURE_ANNOTATION } from '#shared/signature/layouts/cosign.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
 import type { Pushed, Writer } from './evidence.ts'

@@ -1,4 +1,4 @@
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { GroupVersionKind } from '#shared/admission/types.ts'
 import type { JsonValue } from '#shared/json.ts'
 import type { Api } from './api.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import type { DevCertificates } from '#functions/local/tls.ts'
+import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { type Api, apiClient, apiSender, type Send } from './api.ts'
 import { freePort } from './ports.ts'
 import type { Result, Workspace } from './workspace.ts'

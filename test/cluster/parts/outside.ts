@@ -1,5 +1,5 @@
-import { startKms } from '#functions/local/kms/server.ts'
-import { createDevCertificates } from '#functions/local/tls.ts'
+import { startKms } from '#cli/emulators/kms/server.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startFunctions } from './functions.ts'
 import { signedPolicy, trusting } from './policies.ts'
 import { createProject } from './project.ts'

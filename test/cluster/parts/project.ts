@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
-import { newToken } from '#functions/cli/common/token.ts'
+import { newToken } from '#cli/common/token.ts'
 import type { Functions } from './functions.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
 

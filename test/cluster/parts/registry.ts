@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { pushImage } from '#functions/local/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import { freePort } from './ports.ts'
 import { succeeded, type Workspace } from './workspace.ts'
 

@@ -1,11 +1,11 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
-import { bodyOf, closeServer, listenLocally } from '#functions/local/loopback.ts'
-import { createDevCertificates } from '#functions/local/tls.ts'
-import type { Answerer, HookCall } from '#shared/chain/answerer.ts'
-import { scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
-import { stringAt } from '#shared/chain/fields.ts'
-import type { ChainRequest } from '#shared/chain/types.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import type { Answerer, HookCall } from '#shared/apiserver/answerer.ts'
+import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { stringAt } from '#shared/apiserver/fields.ts'
+import type { ChainRequest } from '#shared/apiserver/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {
   appliesLabel,
@@ -15,7 +15,7 @@ import {
   resourceOf,
   type Scenario,
   staged,
-} from '#test/shared/chain/scenarios/scenario.ts'
+} from '#test/shared/apiserver/scenarios/scenario.ts'
 import { MUTATING_POLICY_FLAGS, startApiServer } from './control-plane.ts'
 import { startNeighbours } from './neighbours.ts'
 import type { Workspace } from './workspace.ts'

@@ -1,8 +1,13 @@
 import { expect } from 'vitest'
-import { listAt, nameOf, objectAt, stringAt, withMetadata } from '#shared/chain/fields.ts'
-import type { ServerStatus } from '#shared/chain/status.ts'
+import { listAt, nameOf, objectAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
+import type { ServerStatus } from '#shared/apiserver/status.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { manifest, playSituation, resourceOf, type Situation } from '#test/shared/chain/examples.ts'
+import {
+  manifest,
+  playSituation,
+  resourceOf,
+  type Situation,
+} from '#test/shared/apiserver/examples.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 const PATCH_TYPES = {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { scriptedAnswerer } from '#shared/chain/answers/scripted.ts'
-import { nameOf, withMetadata } from '#shared/chain/fields.ts'
-import { loadChain } from '#shared/chain/server/load.ts'
+import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { nameOf, withMetadata } from '#shared/apiserver/fields.ts'
+import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { ADMIN, type Edits, edited } from '#test/shared/chain/kinds/objects/samples.ts'
+import { ADMIN, type Edits, edited } from '#test/shared/apiserver/kinds/objects/samples.ts'
 import type { Send } from './api.ts'
 
 interface ObjectAnswer {

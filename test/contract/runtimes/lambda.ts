@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import type { HttpEvent, HttpResult } from '#functions/entries/lambda/handler.ts'
+import type { HttpEvent, HttpResult } from '#functions/runtimes/lambda/handler.ts'
 
 /** What AWS puts in front of a function. They differ in how they report a function that failed. */
 export type FrontDoor = 'http-api' | 'function-url'

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createMutateApp } from '#functions/apps/mutate.ts'
 import { rehearse } from '#functions/apps/rehearsal.ts'
 import { createValidateApp } from '#functions/apps/validate.ts'
-import { nodeHash } from '#functions/platform/hash-node.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 

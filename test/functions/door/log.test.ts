@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { decisionRecord } from '#functions/door/log.ts'
-import { nodeHash } from '#functions/platform/hash-node.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest'
-import { payloadOf } from '#functions/cli/bundle/write.ts'
+import { payloadOf } from '#cli/commands/bundle/write.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { NewestBundle, PrimaryBundles } from '#cli/commands/serve/bundles.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
 import { ALL_FLOWS } from '#functions/apps/all.ts'
 import { compose } from '#functions/apps/compose.ts'
-import { NewestBundle, PrimaryBundles } from '#functions/cli/serve/bundles.ts'
 import type { Transport } from '#functions/door/exchange.ts'
-import { answerRequest } from '#functions/entries/web.ts'
-import { nodeHash } from '#functions/platform/hash-node.ts'
-import type { Platform } from '#functions/platform/ports.ts'
+import { answerRequest } from '#functions/runtimes/web.ts'
 import {
   MAX_POLICY_BUNDLE_BYTES,
   MAX_POLICY_BUNDLE_REFRESHES,

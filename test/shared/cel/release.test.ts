@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { countersign } from '#test/functions/cli/harness.ts'
+import { countersign } from '#test/cli/harness.ts'
 
 /** The value or the error with its cost, or that the expression does not compile. */
 async function outcome(expression: string, ...args: string[]): Promise<string> {

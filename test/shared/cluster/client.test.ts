@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { createDevCertificates } from '#functions/local/tls.ts'
-import { trustingFetch } from '#functions/platform/network-node.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { CallBudget } from '#shared/cluster/budget.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'

@@ -6,14 +6,14 @@ import {
   bundleReferrer,
   envelopeBundle,
   toBytes,
-} from '#functions/local/publish/formats.ts'
-import { type PushedReferrer, pushReferrer } from '#functions/local/publish/push.ts'
-import { attest, pushAttestationTag, signImage } from '#functions/local/publish/sign.ts'
+} from '#cli/emulators/publish/formats.ts'
+import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.ts'
+import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import type { EngineOptions } from '#shared/engine/isolate.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
-import { SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
+import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { attestationTag } from '#shared/signature/layouts/cosign.ts'
 import { mintEnvelope } from '#test/fakes/notary.ts'
 import { type Minted, mint, mintIntermediate, mintRoot, pemOf } from '#test/fakes/pki.ts'

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { OCI_MANIFEST, pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
-import { attest } from '#functions/local/publish/sign.ts'
+import { OCI_MANIFEST, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
+import { attest } from '#cli/emulators/publish/sign.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'

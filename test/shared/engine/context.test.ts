@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { trustingFetch } from '#functions/platform/network-node.ts'
+import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ContextPorts } from '#shared/cluster/types.ts'

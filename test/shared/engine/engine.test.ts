@@ -2,8 +2,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
-import type { KeyRing } from '#shared/outcome/types.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import type { KeyRing } from '#shared/seal/types.ts'
 import {
   admit,
   callFor,

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
+import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import {
   admit,
   callFor,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {

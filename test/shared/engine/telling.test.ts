@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/platform/hash-node.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { OUTCOMES_ANNOTATION } from '#shared/outcome/annotation.ts'
-import { kmsKeyRing } from '#shared/outcome/keyring.ts'
+import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
+import { kmsKeyRing } from '#shared/seal/keyring.ts'
 import {
   admit,
   callFor,

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { pushImage, pushMultiArchImage } from '#functions/local/publish/image.ts'
+import { pushImage, pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import {
   OCI_INDEX,
   OCI_MANIFEST,
   pushBlob,
   pushManifest,
   pushReferrer,
-} from '#functions/local/publish/push.ts'
+} from '#cli/emulators/publish/push.ts'
 import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '#shared/limits/signature.ts'
 import type { FetchPort } from '#shared/ports.ts'

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { pushBlob } from '#functions/local/publish/push.ts'
-import type { RegistryFault } from '#functions/local/registry/faults.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { pushBlob } from '#cli/emulators/publish/push.ts'
+import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
 import {
   MAX_BLOB_EXCESS_BYTES,
   MAX_ERROR_BYTES,

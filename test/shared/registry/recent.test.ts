@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import type { RegistrySession } from '#shared/registry/types.ts'
 import { client, never, reference, start, target } from './setup.ts'
 

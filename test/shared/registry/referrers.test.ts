@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { OCI_INDEX, pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
-import type { RegistryFault } from '#functions/local/registry/faults.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { OCI_INDEX, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
+import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { app, client, codeOf, never, start, target } from './setup.ts'
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { OCI_MANIFEST } from '#functions/local/publish/push.ts'
-import type { RegistryFault } from '#functions/local/registry/faults.ts'
-import type { LocalRegistryOptions } from '#functions/local/registry/server.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { OCI_MANIFEST } from '#cli/emulators/publish/push.ts'
+import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
+import type { LocalRegistryOptions } from '#cli/emulators/registry/server.ts'
 import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { app, client, codeOf, never, paths, reference, start, target } from './setup.ts'
 

@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest'
-import type { PushTarget } from '#functions/local/publish/push.ts'
+import type { PushTarget } from '#cli/emulators/publish/push.ts'
 import {
   type LocalRegistry,
   type LocalRegistryOptions,
   startRegistry,
-} from '#functions/local/registry/server.ts'
+} from '#cli/emulators/registry/server.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { createRegistryClient, type RegistryClientOptions } from '#shared/registry/client.ts'

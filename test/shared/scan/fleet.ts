@@ -1,4 +1,4 @@
-import { fixedRandom } from '#shared/chain/generated.ts'
+import { fixedRandom } from '#shared/apiserver/generated.ts'
 import { deployment, pod } from './objects.ts'
 import { about, policy } from './scanned.ts'
 

@@ -1,17 +1,17 @@
 import type { KeyObject } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { witnessed } from '#functions/local/publish/evidence.ts'
+import { witnessed } from '#cli/emulators/publish/evidence.ts'
 import {
   bundleReferrer,
   dsseBundle,
   envelopeBundle,
   type SignedImage,
   tagLayer,
-} from '#functions/local/publish/formats.ts'
-import { pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
-import { attest, pushSignatureTag, signImage } from '#functions/local/publish/sign.ts'
-import { localSigner } from '#functions/local/publish/signer.ts'
-import { signWith, spkiOf } from '#functions/local/sigstore/keys.ts'
+} from '#cli/emulators/publish/formats.ts'
+import { pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
+import { attest, pushSignatureTag, signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
+import { signWith, spkiOf } from '#cli/emulators/sigstore/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { signatureTag } from '#shared/signature/layouts/cosign.ts'

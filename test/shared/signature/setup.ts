@@ -1,12 +1,12 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import type { SignedImage } from '#functions/local/publish/formats.ts'
-import { pushImage } from '#functions/local/publish/image.ts'
-import type { PushTarget } from '#functions/local/publish/push.ts'
+import type { SignedImage } from '#cli/emulators/publish/formats.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import type { PushTarget } from '#cli/emulators/publish/push.ts'
 import {
   type LocalRegistry,
   type LocalRegistryOptions,
   startRegistry,
-} from '#functions/local/registry/server.ts'
+} from '#cli/emulators/registry/server.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import type { RegistrySession, ResolvedImage } from '#shared/registry/types.ts'

@@ -5,11 +5,11 @@ import {
   messageBundle,
   type SignedImage,
   tagLayer,
-} from '#functions/local/publish/formats.ts'
-import { pushMultiArchImage } from '#functions/local/publish/image.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
-import { pushSignatureTag, type SignatureLayout, signImage } from '#functions/local/publish/sign.ts'
-import { localSigner } from '#functions/local/publish/signer.ts'
+} from '#cli/emulators/publish/formats.ts'
+import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { pushSignatureTag, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/outcome/annotation.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { companionPolicies } from '#shared/webhook/companion/generate.ts'
 import type { CompanionPolicy } from '#shared/webhook/companion/objects.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'

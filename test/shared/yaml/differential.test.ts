@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert'
 import { expect, test } from 'vitest'
-import { readObjects } from '#shared/chain/input/objects.ts'
+import { readObjects } from '#shared/apiserver/input/objects.ts'
 import { parseJson } from '#shared/json.ts'
 import { readCommonYaml } from '#shared/yaml/common.ts'
 import { jsonOutline } from '#shared/yaml/json-text.ts'

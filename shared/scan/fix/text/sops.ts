@@ -1,5 +1,5 @@
-import { fieldAt } from '../../../chain/fields.ts'
-import { readPart } from '../../../chain/input/documents.ts'
+import { fieldAt } from '../../../apiserver/fields.ts'
+import { readPart } from '../../../apiserver/input/documents.ts'
 import { splitDocuments } from '../../../yaml/split.ts'
 import type { ScanFile } from '../../input.ts'
 

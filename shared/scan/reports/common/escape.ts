@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../../chain/display/page/html.ts'
+import { escapeHtml } from '../../../apiserver/display/page/html.ts'
 import { MAX_REPORTED_CHARS } from '../../../limits/scan-reports.ts'
 
 /** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */

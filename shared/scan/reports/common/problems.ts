@@ -1,5 +1,5 @@
-import { counted } from '../../../chain/display/numbers.ts'
-import type { InputFault } from '../../../chain/source.ts'
+import { counted } from '../../../apiserver/display/numbers.ts'
+import type { InputFault } from '../../../apiserver/source.ts'
 import { isFailing, type ScanFinding, type ScanReport } from '../../report.ts'
 import { summaryOf } from './summary.ts'
 

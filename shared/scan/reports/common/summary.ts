@@ -1,4 +1,4 @@
-import { counted, numberText } from '../../../chain/display/numbers.ts'
+import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import {
   API_SERVER,
   isFailing,

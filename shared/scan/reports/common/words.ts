@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../../../chain/source.ts'
+import type { InputFault, InputPlace } from '../../../apiserver/source.ts'
 import { fieldText, objectText } from '../../names.ts'
 import type {
   FindingWaiver,

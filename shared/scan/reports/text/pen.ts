@@ -1,5 +1,5 @@
-import { numberText } from '../../../chain/display/numbers.ts'
-import type { InputPlace } from '../../../chain/source.ts'
+import { numberText } from '../../../apiserver/display/numbers.ts'
+import type { InputPlace } from '../../../apiserver/source.ts'
 import { printable } from '../common/escape.ts'
 import { firstFew } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'

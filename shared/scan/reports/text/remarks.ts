@@ -1,4 +1,4 @@
-import type { InputFault } from '../../../chain/source.ts'
+import type { InputFault } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
 import { printable } from '../common/escape.ts'

@@ -1,4 +1,4 @@
-import { numberText } from '../../../chain/display/numbers.ts'
+import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { ScanReport } from '../../report.ts'
 import { chunked } from '../common/chunks.ts'
 import { printable } from '../common/escape.ts'

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, readdirSync, readFileSync, readlinkSync, statSync, symlinkSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { folderWith, piped } from '#test/functions/cli/scan/folder.ts'
-import { bad, ENCODINGS, good } from '#test/functions/cli/scan/samples.ts'
+import { folderWith, piped } from '#test/cli/commands/scan/folder.ts'
+import { bad, ENCODINGS, good } from '#test/cli/commands/scan/samples.ts'
 
 test.each(ENCODINGS)('--fix keeps %s, the mode and a link', async (_, encode) => {
   const { report } = folderWith({ 'base/a.yaml': encode(bad()) })

@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest'
+import { bad, good, POLICY } from '#test/cli/commands/scan/samples.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
-import { bad, good, POLICY } from '#test/functions/cli/scan/samples.ts'
 
 const workspace = new Workspace()
 afterAll(() => workspace.close())

@@ -1,8 +1,8 @@
 import { symlinkSync, truncateSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan-command.ts'
-import { folderWith, piped } from '#test/functions/cli/scan/folder.ts'
-import { bad, ENCODINGS, good, POLICY } from '#test/functions/cli/scan/samples.ts'
+import { folderWith, piped } from '#test/cli/commands/scan/folder.ts'
+import { bad, ENCODINGS, good, POLICY } from '#test/cli/commands/scan/samples.ts'
 
 const [A, B, C] = ['a.yaml', 'app/b.YML', 'app/[c]/c.yaml'] as const
 const TREE = {

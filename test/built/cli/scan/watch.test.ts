@@ -2,9 +2,9 @@ import { EventEmitter, once } from 'node:events'
 import { renameSync, rmSync, symlinkSync, unlinkSync, watch } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { folderWith } from '#test/functions/cli/scan/folder.ts'
-import { bad, good, policyOf } from '#test/functions/cli/scan/samples.ts'
-import type { Files } from '#test/functions/cli/simulate/scratch.ts'
+import { folderWith } from '#test/cli/commands/scan/folder.ts'
+import { bad, good, policyOf } from '#test/cli/commands/scan/samples.ts'
+import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 
 /** A running `--watch`, whose debounce timer fires only when the test says so. */
 async function watching(files: Files, line: string) {

@@ -1,4 +1,4 @@
-import { objectAt, objectsAt, stringAt } from '#shared/chain/fields.ts'
+import { objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 
 const labels = { app: 'web' }

@@ -1,5 +1,5 @@
-import type { Submission } from '#functions/local/apiserver/submission.ts'
-import { nameOf, objectAt, objectsAt, withMetadata } from '#shared/chain/fields.ts'
+import type { Submission } from '#cli/emulators/apiserver/submission.ts'
+import { nameOf, objectAt, objectsAt, withMetadata } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Random } from '#test/generator/random.ts'
 import { imagesIn, manifestOf, podSpecOf, withContainer, withFieldsAt } from './objects.ts'

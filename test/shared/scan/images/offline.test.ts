@@ -4,7 +4,7 @@ import { imageJudge } from '#shared/scan/images/judge.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import { fieldText } from '#shared/scan/names.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
-import { manifest } from '#test/shared/chain/input/manifests.ts'
+import { manifest } from '#test/shared/apiserver/input/manifests.ts'
 import { POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 import { scanned, yamlOf } from '../scanned.ts'
 

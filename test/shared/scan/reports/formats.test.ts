@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { MAX_MARKDOWN_CHARS, REPORT_CHUNK_CHARS } from '#shared/limits/scan-reports.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/scan/reports/formats.ts'
-import { elementsOf, faultsOfReport } from '#test/functions/cli/report-schemas.ts'
+import { elementsOf, faultsOfReport } from '#test/cli/commands/report-schemas.ts'
 import {
   BY_USER,
   chunksOf,

@@ -4,9 +4,9 @@ import {
   envelopeBundle,
   type SignedImage,
   toBytes,
-} from '#functions/local/publish/formats.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
-import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
+} from '#cli/emulators/publish/formats.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { CREATED_ANNOTATION } from '#shared/signature/layouts/referrer.ts'

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { keylessSigner } from '#functions/local/publish/evidence.ts'
+import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
 import {
   type Attested,
   attestationLayer,
   bundleReferrer,
   envelopeBundle,
   type SignedImage,
-} from '#functions/local/publish/formats.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
-import { attest, pushAttestationTag, signImage } from '#functions/local/publish/sign.ts'
-import { localSigner } from '#functions/local/publish/signer.ts'
+} from '#cli/emulators/publish/formats.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { FACT_TTL_MS, REJECTION_TTL_MS } from '#shared/limits/cache.ts'

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type SignatureLayout, signImage } from '#functions/local/publish/sign.ts'
-import { localSigner } from '#functions/local/publish/signer.ts'
-import { createVault } from '#functions/platform/kms/vault.ts'
+import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
+import { createVault } from '#functions/adapters/kms/vault.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import {
   KMS_KEY_TTL_MS,

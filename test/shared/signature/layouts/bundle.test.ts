@@ -9,7 +9,7 @@ import {
   type SignedImage,
   signStatement,
   tagLayer,
-} from '#functions/local/publish/formats.ts'
+} from '#cli/emulators/publish/formats.ts'
 import {
   OCI_INDEX,
   OCI_MANIFEST,
@@ -17,9 +17,9 @@ import {
   pushBlob,
   pushManifest,
   pushReferrer,
-} from '#functions/local/publish/push.ts'
-import { signImage } from '#functions/local/publish/sign.ts'
-import { localSigner } from '#functions/local/publish/signer.ts'
+} from '#cli/emulators/publish/push.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { BUNDLE_V03, readBundleContent } from '#shared/signature/layouts/bundle.ts'

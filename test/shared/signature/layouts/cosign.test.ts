@@ -1,18 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import {
-  type SignedImage,
-  simpleSigningPayload,
-  tagLayer,
-} from '#functions/local/publish/formats.ts'
+import { type SignedImage, simpleSigningPayload, tagLayer } from '#cli/emulators/publish/formats.ts'
 import {
   OCI_INDEX,
   OCI_MANIFEST,
   type PushedLayer,
   pushBlob,
   pushManifest,
-} from '#functions/local/publish/push.ts'
-import { pushSignatureTag, signImage } from '#functions/local/publish/sign.ts'
-import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
+} from '#cli/emulators/publish/push.ts'
+import { pushSignatureTag, signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import {
   SIGNATURE_ANNOTATION,
   SIMPLE_SIGNING,

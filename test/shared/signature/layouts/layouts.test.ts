@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { certified, keylessSigner, pemOf, witnessed } from '#functions/local/publish/evidence.ts'
+import { certified, keylessSigner, pemOf, witnessed } from '#cli/emulators/publish/evidence.ts'
 import {
   bundleReferrer,
   dsseBundle,
   messageBundle,
   oci11Referrer,
   tagLayer,
-} from '#functions/local/publish/formats.ts'
-import { pushImage } from '#functions/local/publish/image.ts'
-import { pushReferrer } from '#functions/local/publish/push.ts'
-import { attest, type SignatureLayout, signImage } from '#functions/local/publish/sign.ts'
-import { localSigner, type Signer } from '#functions/local/publish/signer.ts'
+} from '#cli/emulators/publish/formats.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { attest, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { MAX_SIGNATURE_LAYERS, MAX_SIGNATURE_READS } from '#shared/limits/signature.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'

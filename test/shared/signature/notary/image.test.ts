@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { SignedImage } from '#functions/local/publish/formats.ts'
-import { type PushedReferrer, pushManifest, pushReferrer } from '#functions/local/publish/push.ts'
+import type { SignedImage } from '#cli/emulators/publish/formats.ts'
+import { type PushedReferrer, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { Cache } from '#shared/cache.ts'
 import { MAX_DETAIL_CHARS } from '#shared/limits/signature.ts'
 import { createNotaryAttestor } from '#shared/signature/notary/attestor.ts'

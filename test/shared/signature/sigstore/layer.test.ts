@@ -8,7 +8,7 @@ import {
   pairOf,
   signWith,
   spkiOf,
-} from '#functions/local/sigstore/keys.ts'
+} from '#cli/emulators/sigstore/keys.ts'
 import { type Bytes, concat, fromBase64, toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import type { LayerEvidence, SignedContent } from '#shared/signature/content.ts'
 import { IN_TOTO, preAuthenticationEncoding } from '#shared/signature/dsse.ts'

@@ -2,7 +2,7 @@ import { bundleFromJSON } from '@sigstore/bundle'
 import { TrustedRoot } from '@sigstore/protobuf-specs'
 import { toSignedEntity, toTrustMaterial, Verifier } from '@sigstore/verify'
 import { expect, test } from 'vitest'
-import { newPair, pairOf } from '#functions/local/sigstore/keys.ts'
+import { newPair, pairOf } from '#cli/emulators/sigstore/keys.ts'
 import { mintSigner, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { digestOf, newPair, pairOf, signWith, spkiOf } from '#functions/local/sigstore/keys.ts'
+import { digestOf, newPair, pairOf, signWith, spkiOf } from '#cli/emulators/sigstore/keys.ts'
 import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'

@@ -1,0 +1,100 @@
+import type { Command } from 'commander'
+import type { Cli } from './common/io.ts'
+
+type Entry = readonly [summary: string, load: () => Promise<(cli: Cli) => Command>]
+
+/**
+ * Every command, in the order `--help` lists them. The summaries stand here because loading all
+ * commands takes longer than most of them run.
+ */
+export const COMMANDS: Readonly<Record<string, Entry>> = {
+  demo: [
+    'Play admission scenarios on this machine',
+    async () => (await import('./commands/demo/command.ts')).demoCommand,
+  ],
+  init: [
+    'Start a project with a config and a first policy',
+    async () => (await import('./commands/init/command.ts')).initCommand,
+  ],
+  dev: [
+    'Serve the webhooks on this machine while you edit',
+    async () => (await import('./commands/dev/command.ts')).devCommand,
+  ],
+  serve: [
+    'Run the webhooks as a server, for production',
+    async () => (await import('./commands/serve/command.ts')).serveCommand,
+  ],
+  build: [
+    'Build the functions for Lambda and Workers',
+    async () => (await import('./commands/build/command.ts')).buildCommand,
+  ],
+  bundle: [
+    'Sign policies for running functions to load',
+    async () => (await import('./commands/bundle/command.ts')).bundleCommand,
+  ],
+  webhooks: [
+    'Generate the webhook configurations of a cluster',
+    async () => (await import('./commands/webhooks/command.ts')).webhooksCommand,
+  ],
+  migrate: [
+    'Translate the policies of other image verifiers',
+    async () => (await import('./commands/migrate/command.ts')).migrateCommand,
+  ],
+  lint: [
+    'Check policies, exceptions and config',
+    async () => (await import('./commands/lint/command.ts')).lintCommand,
+  ],
+  test: [
+    'Run Kyverno tests of image policies',
+    async () => (await import('./commands/test/command.ts')).testCommand,
+  ],
+  scan: [
+    'Check manifests against admission policies',
+    async () => (await import('./commands/scan/command.ts')).scanCommand,
+  ],
+  simulate: [
+    'Show what the API server would do with a manifest',
+    async () => (await import('./commands/simulate/command.ts')).simulateCommand,
+  ],
+  sign: ['Sign images', async () => (await import('./commands/sign/command.ts')).signCommand],
+  attest: [
+    'Sign a statement about images, such as an SBOM',
+    async () => (await import('./commands/sign/command.ts')).attestCommand,
+  ],
+  verify: [
+    'Verify an image and explain the result',
+    async () => (await import('./commands/verify/command.ts')).verifyCommand,
+  ],
+  cel: [
+    'Evaluate CEL as the API server does',
+    async () => (await import('./commands/cel/command.ts')).celCommand,
+  ],
+  playground: [
+    'Write a page that runs the admission chain in a browser',
+    async () => (await import('./commands/playground/command.ts')).playgroundCommand,
+  ],
+  'verify-bundle': [
+    'Verify a Sigstore bundle over a file, offline',
+    async () => (await import('./commands/verify-bundle.ts')).verifyBundleCommand,
+  ],
+  report: [
+    'Turn logged decisions into reports',
+    async () => (await import('./commands/report/command.ts')).reportCommand,
+  ],
+  doctor: [
+    'Call a deployment as its cluster would',
+    async () => (await import('./commands/doctor/command.ts')).doctorCommand,
+  ],
+  tokens: [
+    "Make, rotate and revoke a cluster's token",
+    async () => (await import('./commands/tokens/command.ts')).tokensCommand,
+  ],
+  trust: [
+    'Refresh Sigstore trusted roots',
+    async () => (await import('./commands/trust/command.ts')).trustCommand,
+  ],
+  completion: [
+    'Print the completion script for bash, zsh or fish',
+    async () => (await import('./commands/completion/command.ts')).completionCommand,
+  ],
+}

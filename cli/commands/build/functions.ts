@@ -1,0 +1,173 @@
+import path from 'node:path'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { packageRoot } from '#cli/common/package.ts'
+import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import { assertReplaceable, type NewBundle, removeBundle, replaceBundles } from './folders.ts'
+import { mergeEagerChunks } from './merge-chunks.ts'
+import { type BundleSizes, sizesOf } from './sizes.ts'
+
+/** The function bundles: a Lambda per phase, one for image reviews, and a Worker serving all. */
+export type BundleName = 'lambda/mutate' | 'lambda/validate' | 'lambda/image-review' | 'worker'
+
+/** Location and sizes of a written function bundle. */
+export interface BundleReport extends BundleSizes {
+  name: BundleName
+  /** Path of the entry module. */
+  entry: string
+  /** Its policies come from signed policy bundles. */
+  forAnyPolicy?: true
+}
+
+export interface BundleOptions {
+  deployment: Deployment
+  /** Folder to write into; `lambda/…` and `worker/` in it are replaced. */
+  outDir: string
+  /** All of them when absent. */
+  names?: readonly BundleName[]
+}
+
+const BUNDLE_NAMES: readonly BundleName[] = [
+  'lambda/mutate',
+  'lambda/validate',
+  'lambda/image-review',
+  'worker',
+]
+
+const ENTRIES: Readonly<Record<BundleName, string>> = {
+  'lambda/mutate': 'lambda/mutate.ts',
+  'lambda/validate': 'lambda/validate.ts',
+  'lambda/image-review': 'lambda/image-review.ts',
+  worker: 'worker.ts',
+}
+
+/** Lazy modules that nearly every first review needs. They go into the chunk that a Lambda starts with. */
+const COMMON = [
+  'functions/events/emit.ts',
+  'shared/cel/library/tiers/core.ts',
+  'shared/cel/run/cost/kubernetes.ts',
+  'shared/engine/existing/controlled.ts',
+]
+const VERIFYING = [
+  ...COMMON,
+  'functions/adapters/http/fetch.ts',
+  'shared/engine/host-calls/answers.ts',
+]
+
+const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {
+  'lambda/mutate': VERIFYING,
+  'lambda/validate': COMMON,
+  'lambda/image-review': VERIFYING,
+  worker: [],
+}
+
+const ROOT = packageRoot()
+
+/** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
+export function noWorkerBecause({ config }: Deployment): string | undefined {
+  const index = config.clusters.findIndex(({ api }) => api?.ca !== undefined)
+  return index < 0
+    ? undefined
+    : `no Worker is built: Workers trust public authorities only, and clusters[${index}].api.caFile is one of its own`
+}
+
+/**
+ * Builds a deployment's function bundles, each with handlers, engine, policies and config embedded.
+ * Targets that do not apply to the deployment are skipped and their earlier output is removed.
+ * Writes all or none. Throws `CONFIG_INVALID` if an output folder holds other files.
+ */
+export async function bundleFunctions(options: BundleOptions): Promise<BundleReport[]> {
+  const { deployment, outDir, names = BUNDLE_NAMES } = options
+  const reviewsImages = deployment.config.clusters.some((each) => each.imageReview !== undefined)
+  const unmade: BundleName[] = [
+    ...(noWorkerBecause(deployment) === undefined ? [] : (['worker'] as const)),
+    ...(reviewsImages ? [] : (['lambda/image-review'] as const)),
+  ]
+  const wanted = names.filter((name) => !unmade.includes(name))
+  for (const name of wanted) await assertReplaceable(path.resolve(outDir, name))
+  const made = await Promise.all(wanted.map((name) => bundle(name, options)))
+  await replaceBundles(made)
+  for (const name of unmade) await removeBundle(path.resolve(outDir, name))
+  return made.map(({ report }) => report)
+}
+
+async function bundle(
+  name: BundleName,
+  { deployment, outDir }: BundleOptions,
+): Promise<NewBundle & { report: BundleReport }> {
+  const outdir = path.resolve(outDir, name)
+  const { outputFiles, metafile } = await build({
+    ...(name === 'worker' ? WORKER : LAMBDA),
+    absWorkingDir: ROOT,
+    entryPoints: [{ in: path.join('functions', 'runtimes', ENTRIES[name]), out: 'index' }],
+    outdir,
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    minify: true,
+    target: 'es2022',
+    outExtension: { '.js': '.mjs' },
+    chunkNames: '[name]-[hash]',
+    legalComments: 'external',
+    metafile: true,
+    write: false,
+    logLevel: 'silent',
+    plugins: [embed(deployment)],
+  })
+  // A Worker opens no files.
+  const outputs =
+    name !== 'worker'
+      ? await mergeEagerChunks(outputFiles, metafile, { banner: BANNER, build, ahead: AHEAD[name] })
+      : outputFiles
+  const files = outputs.map(({ path: file, contents }) => ({ name: path.basename(file), contents }))
+  return {
+    folder: outdir,
+    files,
+    report: {
+      name,
+      entry: path.join(outdir, 'index.mjs'),
+      ...sizesOf(files, metafile, AHEAD[name]),
+      ...(deployment.config.policyBundle !== undefined && { forAnyPolicy: true as const }),
+    },
+  }
+}
+
+type Target = Pick<BuildOptions, 'platform' | 'mainFields' | 'conditions' | 'banner' | 'external'>
+
+/** Some CommonJS dependencies of the KMS client ask for built-in modules by `require`. */
+const BANNER = 'const require=process.getBuiltinModule;'
+
+const LAMBDA: Target = {
+  platform: 'node',
+  mainFields: ['module', 'main'],
+  // Without `module`, the SDK's clients of STS and SSO are CommonJS, and the chunk that is made of
+  // such a module lacks the named exports that the credential providers ask for.
+  conditions: ['module', 'node', 'import'],
+  banner: { js: BANNER },
+}
+
+const WORKER: Target = {
+  platform: 'browser',
+  mainFields: ['browser', 'module', 'main'],
+  conditions: ['workerd', 'worker', 'browser'],
+  external: ['node:*', 'cloudflare:*'],
+}
+
+/**
+ * An esbuild plugin that embeds the deployment as a virtual module. No other code depends on its
+ * contents, so every deployment runs the code that was tested.
+ */
+function embed(deployment: Deployment): Plugin {
+  return {
+    name: 'countersign',
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /^countersign:deployment$/ }, () => ({
+        path: 'deployment',
+        namespace: 'countersign',
+      }))
+      onLoad({ filter: /^deployment$/, namespace: 'countersign' }, () => ({
+        contents: `export const text = ${JSON.stringify(formatDeployment(deployment))}`,
+        loader: 'js',
+      }))
+    },
+  }
+}

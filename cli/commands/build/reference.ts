@@ -1,0 +1,99 @@
+import { generateKeyPairSync, randomBytes, randomUUID } from 'node:crypto'
+import { hashOf, newToken } from '#cli/common/token.ts'
+import { parseConfig } from '#cli/config/parse.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
+import type { LocalRegistry } from '#cli/emulators/registry/server.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { HttpEvent } from '#functions/runtimes/lambda/handler.ts'
+import { podRequest } from '#shared/admission/image-review.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { POLICY_FILE, POLICY_TEXT } from '../demo/policy.ts'
+import { REVIEWED_POLICY, reviewPolicy } from '../demo/review-policy.ts'
+
+/**
+ * What first answers are timed with: the shipped policy with a PEM key, a secret as the sealing
+ * key, and a Pod of three signed images by tag. Nothing in it names a host but the local registry.
+ */
+export interface Reference {
+  deployment: Deployment
+  env: Readonly<Record<string, string>>
+  pod: JsonObject
+  /** The creation of a Pod, as a webhook gets it. */
+  review(phase: Phase, pod: JsonObject): HttpEvent
+  imageReview: HttpEvent
+}
+
+const CLUSTER = 'reference'
+
+/** Pushes and signs the reference images. */
+export async function createReference(registry: LocalRegistry): Promise<Reference> {
+  const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const pushed = await Promise.all(
+    ['api', 'proxy', 'agent'].map(async (repository) => {
+      const target = { url: registry.url, repository }
+      const descriptor = await pushImage(target, { text: repository, tag: '1' })
+      const reference = `${registry.host}/${repository}`
+      await signImage(target, { descriptor, reference }, [localSigner(privateKey)], 'tag')
+      return { tagged: `${reference}:1`, pinned: `${reference}@${descriptor.digest}` }
+    }),
+  )
+  const images = pushed.map(({ tagged }) => tagged)
+  const token = newToken()
+  const pem = String(publicKey.export({ type: 'spki', format: 'pem' }))
+  const containers = images.map((image, index) => ({ name: `c${index}`, image }))
+  const event = (route: string, body: object): HttpEvent => ({
+    version: '2.0',
+    rawPath: `/v1/${CLUSTER}/${token}/${route}`,
+    rawQueryString: 'timeout=10s',
+    headers: { 'content-type': 'application/json' },
+    requestContext: { http: { method: 'POST', sourceIp: '127.0.0.1' } },
+    body: JSON.stringify(body),
+  })
+  const namespace = 'shop'
+  const request = podRequest({ images, annotations: {}, namespace }, randomUUID())
+  return {
+    deployment: await deploymentOf(pem, registry.host, token),
+    env: { SEAL: randomBytes(32).toString('base64') },
+    pod: {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'web', namespace },
+      spec: { containers },
+    },
+    review: (phase, object) =>
+      event(`ivpol/${phase}/signed-images`, {
+        apiVersion: 'admission.k8s.io/v1',
+        kind: 'AdmissionReview',
+        request: { ...request, name: 'web', object },
+      }),
+    imageReview: event('image-review', {
+      apiVersion: 'imagepolicy.k8s.io/v1alpha1',
+      kind: 'ImageReview',
+      // Nobody pins for an image review.
+      spec: { containers: pushed.map(({ pinned }) => ({ image: pinned })), namespace },
+    }),
+  }
+}
+
+async function deploymentOf(pem: string, host: string, token: string): Promise<Deployment> {
+  const text = POLICY_TEXT.replace(/kms: awskms:.*/, `data: ${JSON.stringify(pem)}`)
+  const files = [
+    { name: POLICY_FILE, text },
+    { name: 'reviewed.yaml', text: reviewPolicy(text) },
+  ]
+  const { policies } = await loadPolicies(files, {})
+  const imageReview = { policies: [REVIEWED_POLICY] }
+  const config = parseConfig({
+    policies: '.',
+    endpoint: 'https://127.0.0.1',
+    outcomes: { key: { secrets: [{ id: 'reference', env: 'SEAL' }] } },
+    registries: { plainHttp: [host] },
+    clusters: [{ name: CLUSTER, tokens: [await hashOf(token)], imageReview }],
+  })
+  return createDeployment(config, policies)
+}

@@ -1,0 +1,164 @@
+import path from 'node:path'
+import { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { readDeployment } from '#cli/common/deployment.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { faultList, formatOption, print } from '#cli/common/output.ts'
+import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { kmsFrom, type Platform } from '#functions/adapters/ports.ts'
+import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { utf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { examineBundle, type PolicyBundleVerdict, readBundleFile } from './check.ts'
+import { signerOf } from './sign.ts'
+import { bundleText } from './text.ts'
+import { type BundleTimes, payloadOf, signedBundle } from './write.ts'
+
+interface BundleOptions {
+  config: string
+  out: string
+  key?: string
+  sequence?: string
+  expiresIn?: string
+  pinKeys?: true
+  check?: string
+  output: Format
+}
+
+/** `countersign bundle`: compiles and signs a policy bundle for running functions to load. */
+export function bundleCommand(cli: Cli): Command {
+  return new Command('bundle')
+    .description(
+      'Sign the policies as a bundle that running functions load, or check such a bundle.',
+    )
+    .addOption(configOption('required', 'the config; policyBundle.key names the signing key'))
+    .option('--out <file>', 'where the bundle goes', 'dist/policies.json')
+    .option('--key <file>', 'PEM private key, where policyBundle.key is a file')
+    .option(
+      '--sequence <number>',
+      'must increase with every bundle (default: the seconds since 1970)',
+    )
+    .option('--expires-in <time>', 'validity, such as 36h or 30d (default: no expiry)')
+    .option('--pin-keys', 'fetch public keys from AWS KMS now and embed them')
+    .option('--check <file>', 'verify this bundle and show its contents; writes nothing')
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('bundle', (options: BundleOptions) =>
+        options.check === undefined
+          ? make(cli.io, options, Date.now())
+          : check(cli.io, { ...options, check: options.check }, Date.now()),
+      ),
+    )
+}
+
+async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCode> {
+  const { out, pinKeys } = options
+  const { deployment: read, policies, warnings } = await readDeployment(options.config)
+  const settings = settingsOf(read.config, options.config)
+  const times = timesOf(options, now)
+  const signer = await signerOf(settings, read.config, { keyFile: options.key, env: io.env })
+  const deployment = pinKeys ? await withKeys(io, read, now) : read
+  if (warnings.length > 0) io.err(`notes on ${policies}:\n${faultList(warnings)}`)
+  const text = await signedBundle(payloadOf(deployment, times), signer)
+  const context = { config: read.config, platform: platformOf(io), now }
+  const verdict = await examineBundle(out, utf8(text), context)
+  // Never write a policy bundle that the functions would refuse.
+  if (verdict.verdict === 'refused') throw new AdmissionError('CONFIG_INVALID', verdict.reason)
+  await writeWhole([{ file: out, content: text }])
+  report(io, options.output, verdict)
+  if (options.output === 'text') io.out(ROLLOUT_ORDER)
+  return 0
+}
+
+async function check(
+  io: Io,
+  options: BundleOptions & { check: string },
+  now: number,
+): Promise<ExitCode> {
+  const { config } = await readConfig(options.config)
+  settingsOf(config, options.config)
+  const verdict = await verdictOn(options.check, { config, platform: platformOf(io), now })
+  report(io, options.output, verdict)
+  return verdict.verdict === 'accepted' ? 0 : 1
+}
+
+async function verdictOn(
+  file: string,
+  context: Parameters<typeof examineBundle>[2],
+): Promise<PolicyBundleVerdict> {
+  try {
+    return await examineBundle(file, await readBundleFile(file), context)
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError) || thrown.code !== 'POLICY_BUNDLE_REFUSED') throw thrown
+    return { verdict: 'refused', reason: thrown.message, summary: undefined }
+  }
+}
+
+function settingsOf({ policyBundle }: Config, file: string): PolicyBundleConfig {
+  if (policyBundle !== undefined) return policyBundle
+  const message = `${file} has no policyBundle: it says where functions find bundles, and whose signature counts`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+function timesOf({ sequence, expiresIn }: BundleOptions, now: number): BundleTimes {
+  const number = sequence === undefined ? Math.floor(now / 1000) : Number(sequence)
+  if (!Number.isSafeInteger(number) || number < 1) {
+    throw new AdmissionError('CONFIG_INVALID', '--sequence: expected a whole number above 0')
+  }
+  const lifetimeMs = expiresIn === undefined ? undefined : lifetimeOf(expiresIn)
+  return {
+    sequence: number,
+    issuedAt: now,
+    ...(lifetimeMs !== undefined && { expiresAt: now + lifetimeMs }),
+  }
+}
+
+function lifetimeOf(text: string): number {
+  const [, count, unit] = /^([1-9]\d{0,4})(m|h|d)$/.exec(text) ?? []
+  const ms = { m: 60_000, h: 3_600_000, d: 86_400_000 }[unit ?? '']
+  if (ms !== undefined) return Number(count) * ms
+  throw new AdmissionError(
+    'CONFIG_INVALID',
+    '--expires-in: expected minutes, hours or days, such as 30d',
+  )
+}
+
+/** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
+async function withKeys(io: Io, read: Deployment, now: number): Promise<Deployment> {
+  const { pinKeys } = await import('#cli/common/pin-keys.ts')
+  return pinKeys(read, { kms: kmsFrom({ env: io.env }), now: () => now })
+}
+
+function platformOf(io: Io): Platform {
+  return { env: io.env, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
+}
+
+function report(io: Io, format: Format, verdict: PolicyBundleVerdict): void {
+  const { summary, ...rest } = verdict
+  const data = summary && { ...summary, file: path.relative('', summary.file) || summary.file }
+  print(io, format, { ...rest, ...data }, () =>
+    bundleText(io, data === undefined ? verdict : { ...verdict, summary: data }),
+  )
+}
+
+const HELP = `
+Policies are checked and compiled as for \`build\`, and a bundle that the functions would refuse is
+not written. Upload the file to the location in policyBundle. Functions poll it every
+refreshSeconds. They load a bundle that is signed by policyBundle.key, names their endpoint and
+clusters, and has a higher sequence than their current one; otherwise they keep the last good one. A
+bundle does not change what clusters send: after new rules or selectors, apply the output of
+\`webhooks\` as well.
+
+Exit codes: 0 written or accepted, 1 refused, 2 bad input.
+
+Examples:
+  $ countersign bundle && aws s3 cp dist/policies.json s3://countersign-policies/bundles/prod.json
+  $ countersign bundle --key policies.key --expires-in 30d --out prod.json
+  $ countersign bundle --check prod.json --output json
+`

@@ -1,0 +1,109 @@
+import { readText } from '#cli/files/read.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { namedPolicies } from '#functions/door/named-policies.ts'
+import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import { validateLabelSelector } from '#shared/apiserver/kinds/validation/selector.ts'
+import { causeText } from '#shared/apiserver/status.ts'
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import type { JsonObject, JsonValue } from '#shared/json.ts'
+import { readReach } from '#shared/webhook/reach.ts'
+import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
+import { parseJsonOrYaml } from '#shared/yaml.ts'
+import { defaultNeeds } from '../webhooks/setup.ts'
+import type { AppliedWebhook, AppliedWebhooks } from './types.ts'
+
+const PHASES = new Map([
+  ['MutatingWebhookConfiguration', 'mutate'],
+  ['ValidatingWebhookConfiguration', 'validate'],
+])
+/** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
+const ROUTE = /\/v1\/([^/]+)\/[^/]+\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
+
+/**
+ * The webhooks of a file, and those that the policies need. The needs include kube-system and the
+ * like if the webhooks were written with `--no-safe-selectors`. Throws `CONFIG_INVALID`.
+ */
+export async function appliedAndNeeded(
+  file: string,
+  deployment: Deployment,
+  cluster: ClusterConfig,
+): Promise<AppliedWebhooks> {
+  const applied = await readApplied(file, cluster.name)
+  const needed = await defaultNeeds(deployment, cluster, applied.webhooks.some(hasSafeSelector))
+  return { ...applied, needed }
+}
+
+/** Either exclusion counts, so that removing the other by hand is not taken for the option. */
+function hasSafeSelector({ reach }: AppliedWebhook): boolean {
+  return (reach?.namespaceSelector.matchExpressions ?? []).some(
+    ({ key, operator, values = [] }) =>
+      key === BREAK_GLASS_LABEL ||
+      (operator === 'NotIn' && UNVERIFIED_NAMESPACES.every((name) => values.includes(name))),
+  )
+}
+
+/**
+ * Reads this cluster's Countersign webhooks from a file of webhook configurations or Lists of them.
+ * Throws `CONFIG_INVALID` for any other content: the empty file that a failed kubectl leaves must
+ * not look like a cluster without webhooks.
+ */
+async function readApplied(
+  file: string,
+  cluster: string,
+): Promise<Omit<AppliedWebhooks, 'needed'>> {
+  const documents = documentsOf(file, (await readText(file, 'CONFIG_INVALID')).text)
+  const objects = documents.flatMap((document) => {
+    const items = fieldAt(document, 'items')
+    return Array.isArray(items) ? items : [document]
+  })
+  const configurations = objects.filter((object) => PHASES.has(stringAt(object, 'kind')))
+  const isEmptyList = documents.length > 0 && objects.length === 0
+  if (configurations.length === 0 && !isEmptyList) {
+    const message = `--applied ${file}: expected what \`kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations -o yaml\` prints`
+    throw new AdmissionError('CONFIG_INVALID', message)
+  }
+  const webhooks = configurations.flatMap((configuration) => {
+    const phase = PHASES.get(stringAt(configuration, 'kind'))
+    return objectsAt(configuration, 'webhooks')
+      .flatMap((webhook) => callOf(webhook, cluster, file) ?? [])
+      .map(({ reach, ...call }) => ({ ...call, ...(call.phase === phase && { reach }) }))
+  })
+  const hasMutating = configurations.some((each) => PHASES.get(stringAt(each, 'kind')) === 'mutate')
+  return { webhooks, hasMutating }
+}
+
+function documentsOf(file: string, text: string): JsonValue[] {
+  try {
+    return parseJsonOrYaml(text)
+  } catch (cause) {
+    // Report only the position: the parser's message could quote a URL with the token.
+    const place = toAdmissionError(cause, 'reading').faults[0]?.path ?? '1:1'
+    const message = `--applied ${file}: neither YAML nor JSON at ${place}`
+    throw new AdmissionError('CONFIG_INVALID', message, { cause })
+  }
+}
+
+function callOf(
+  webhook: JsonObject,
+  cluster: string,
+  file: string,
+): Required<AppliedWebhook> | undefined {
+  const client = objectAt(webhook, 'clientConfig')
+  const called = stringAt(client, 'url') || stringAt(client, 'service', 'path')
+  const [path, caller, scope, phase] = ROUTE.exec(called) ?? []
+  if (path === undefined || caller !== cluster) return undefined
+  const [error] = ['namespaceSelector', 'objectSelector'].flatMap((field) =>
+    validateLabelSelector(objectAt(webhook, field), field),
+  )
+  if (error !== undefined) {
+    const message = `--applied ${file}: no API server takes the webhook ${stringAt(webhook, 'name')}: ${causeText(error)}`
+    throw new AdmissionError('CONFIG_INVALID', message)
+  }
+  return {
+    scope: scope === 'ivpol' ? 'ivpol' : 'nivpol',
+    phase: phase === 'validate' ? 'validate' : 'mutate',
+    names: namedPolicies(path),
+    reach: readReach(webhook),
+  }
+}

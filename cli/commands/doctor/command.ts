@@ -1,0 +1,189 @@
+import { createSecureContext } from 'node:tls'
+import { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { clusterNamed, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { formatOption, print } from '#cli/common/output.ts'
+import { readText } from '#cli/files/read.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { policiesOf } from '#functions/deployment/deployment.ts'
+import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
+import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { policyKey } from '#shared/policy/types.ts'
+import { caFileOf, readCaBundle } from '../webhooks/ca.ts'
+import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
+import { appliedAndNeeded } from './applied.ts'
+import { examine } from './examine.ts'
+import { selectorGroups } from './groups.ts'
+import { projectImage } from './image.ts'
+import { doctorText } from './text.ts'
+import type { ClientIdentity, ProbeTarget } from './types.ts'
+
+interface DoctorOptions {
+  cluster: string
+  config: string
+  tokenFile?: string
+  endpoint?: string
+  caBundle?: string
+  bearerFile?: string
+  clientCert?: string
+  clientKey?: string
+  applied?: string
+  image?: string
+  calls: string
+  output: Format
+}
+
+/** `countersign doctor`: probes the deployed endpoint as a cluster's API server would call it. */
+export function doctorCommand(cli: Cli): Command {
+  return new Command('doctor')
+    .description(
+      'Call the endpoint as the API server of a cluster would, and report what is wrong.',
+    )
+    .requiredOption('--cluster <name>', 'the cluster, as the config names it')
+    .addOption(configOption('required'))
+    .option(
+      '--token-file <file>',
+      `the token of the cluster, - for standard input (default: $${TOKEN_VARIABLE})`,
+    )
+    .option('--endpoint <url>', 'call this URL instead of the endpoint in the config')
+    .option('--ca-bundle <file>', 'PEM certificates to trust (default: those of the config)')
+    .option('--bearer-file <file>', 'the bearer token, for clusters that require one')
+    .option('--client-cert <file>', 'PEM client certificate, for clusters that require one')
+    .option('--client-key <file>', 'its PEM key')
+    .option('--applied <file>', 'the webhook configurations of the cluster, as kubectl prints them')
+    .option('--image <image>', 'the image of the test Pod (default: one that the policies match)')
+    .option('--calls <number>', 'how many calls to time', '5')
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(cli.action('doctor', (options: DoctorOptions) => run(cli.io, options)))
+}
+
+const MAX_CALLS = 100
+
+async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
+  const { target, endpoint, image } = await toProbeTarget(io, options)
+  const diagnoses = await examine(target, image)
+  const { name } = target.cluster
+  const data = { cluster: name, endpoint, checks: diagnoses }
+  print(io, options.output, data, () => doctorText(io, name, diagnoses))
+  return diagnoses.some(({ status }) => status === 'fail') ? 1 : 0
+}
+
+/** Resolves the options to what is probed, and also returns the endpoint as it was given. */
+async function toProbeTarget(
+  io: Io,
+  options: DoctorOptions,
+): Promise<{ target: ProbeTarget; endpoint: Config['endpoint']; image: string | undefined }> {
+  const calls = Number(options.calls)
+  if (!Number.isInteger(calls) || calls < 1 || calls > MAX_CALLS) {
+    throw refusal(`--calls: expected a number from 1 to ${MAX_CALLS}`)
+  }
+  const { deployment } = await loadDeployment(options.config, onStderr(io, 'doctor'))
+  const { config } = deployment
+  const cluster = clusterNamed(config, options.cluster, options.config)
+  const token = await readToken(io, options.tokenFile)
+  if (token === undefined || token === '') {
+    throw refusal(
+      `give the token of ${cluster.name} with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}`,
+    )
+  }
+  const caPath = caFileOf(options, cluster)
+  const ca = caPath && (await pemOf(caPath))
+  const bearer = options.bearerFile && (await bearerOf(options.bearerFile))
+  const client = await clientOf(options)
+  const endpoint = options.endpoint ?? endpointOf(config, cluster)
+  const { policySet, names, granted } = policiesOf(deployment, cluster, nodeHash)
+  const own = deployment.policies.filter((policy) => granted.has(policyKey(policy)))
+  const target = {
+    cluster,
+    endpoints: endpointsOf(endpoint),
+    token: encodeURIComponent(token),
+    ...(bearer && { bearer }),
+    ...(client && { client }),
+    ...(ca && { ca }),
+    policySet,
+    names,
+    groups: selectorGroups(cluster, own),
+    ...(options.applied !== undefined && {
+      applied: await appliedAndNeeded(options.applied, deployment, cluster),
+    }),
+    reviewedPolicySet: policiesOf(deployment, reviewedCluster(cluster), nodeHash).policySet,
+    isImageNamed: options.image !== undefined,
+    calls,
+    now: Date.now,
+    signal: io.signal,
+  }
+  return { target, endpoint, image: options.image ?? projectImage(own) }
+}
+
+async function pemOf(file: string): Promise<string> {
+  const { base64 } = await readCaBundle(file, Date.now())
+  return fromUtf8(fromBase64(base64) ?? new Uint8Array())
+}
+
+async function clientOf({
+  clientCert,
+  clientKey,
+}: DoctorOptions): Promise<ClientIdentity | undefined> {
+  if (clientCert === undefined && clientKey === undefined) return undefined
+  if (clientCert === undefined || clientKey === undefined) {
+    throw refusal('--client-cert and --client-key go together')
+  }
+  const client = { cert: await textOf(clientCert), key: await textOf(clientKey) }
+  try {
+    createSecureContext(client)
+    return client
+  } catch (cause) {
+    // Node's error message could quote the key.
+    const message = '--client-cert and --client-key are no PEM certificate and its key'
+    throw new AdmissionError('CONFIG_INVALID', message, { cause })
+  }
+}
+
+/** Reads a bearer token. Throws `CONFIG_INVALID` unless it is valid in an HTTP header. */
+async function bearerOf(file: string): Promise<string> {
+  const bearer = await textOf(file)
+  if (/^[\x21-\x7e]+$/.test(bearer)) return bearer
+  throw refusal(`${file}: a bearer token has no blanks, line breaks or letters beyond ASCII`)
+}
+
+async function textOf(file: string): Promise<string> {
+  return (await readText(file, 'CONFIG_INVALID')).text.trim()
+}
+
+function refusal(message: string): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', message)
+}
+
+const HELP = `
+For each host of endpoint it checks the API server's URL rules, DNS, the TLS chain and its expiry,
+HTTP, health, authentication, both phases with a dry run of a Pod, the deployed policies against
+these files, latency against the timeouts, the clock, the body size limit, and an ImageReview if the
+cluster has imageReview. It needs no access to a cluster and changes nothing. The token is sent only
+to a host with a trusted certificate. It cannot test whether the control plane may call out, and
+prints what to check for managed ones.
+
+The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
+there is neither, it has no image, and the functions call no registry. A policy that ends in an
+error, as when a registry or key service refuses the functions, fails the check, also under Audit
+and in audit mode. A policy that rejects --image gives a warning.
+
+A webhook that names a policy which the functions lack denies everything. Where other policies are
+deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"
+says whether these files can be deployed. docs/changing-policies.md has the order.
+
+With --applied, "coverage" fails if the cluster sends a policy less than \`countersign webhooks\`
+would have it send now: by rules, selectors, matchPolicy or match conditions. It warns of a webhook
+that fails open, has less time, or is not invoked again.
+
+Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad input.
+
+Examples:
+  $ countersign doctor --cluster prod-eu --token-file prod-eu.token
+  $ countersign doctor --cluster prod-eu --token-file prod-eu.token --applied applied.yaml
+  $ countersign doctor --cluster prod-eu --endpoint https://localhost:8443 --ca-bundle .countersign/ca.pem --token-file -
+`

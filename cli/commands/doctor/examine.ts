@@ -1,0 +1,227 @@
+import { newToken } from '#cli/common/token.ts'
+import { Caller, type TimedResponse } from './caller.ts'
+import { checkDns, checkTls, checkUrl } from './connection.ts'
+import { checkCoverage } from './coverage.ts'
+import { type Door, doorsOf, type Route, routeUrl } from './doors.ts'
+import { checkEgress } from './egress.ts'
+import { NO_IMAGE } from './image.ts'
+import { checkImageReview } from './image-review.ts'
+import { checkApplied, checkNames } from './names.ts'
+import { doctorPod, dryRunReview, imageOf, imageReviewBody } from './pods.ts'
+import {
+  checkBodyLimit,
+  checkLatency,
+  checkMutate,
+  checkOtherGroups,
+  checkValidate,
+  type Probe,
+} from './reviews.ts'
+import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
+
+/**
+ * Clock skew that distorts seals and log times, milliseconds. The `Date` header's resolution of one
+ * second makes less meaningless.
+ */
+const SKEW_WARN_MS = 5000
+/** Clock skew at which services such as AWS may reject signed requests, milliseconds. */
+const SKEW_FAIL_MS = 60_000
+
+/** The state of one door during the examination. */
+interface DoorState {
+  door: Door
+  /** Appended to check names to distinguish doors; empty if there is only one. */
+  suffix: string
+  /** The failed check that rules out further calls to this door. */
+  closedBy?: string
+}
+
+/**
+ * Runs all checks in order. A check whose prerequisite failed is skipped with the reason; in
+ * particular, the token is never sent to a host with an untrusted certificate.
+ */
+export async function examine(
+  target: ProbeTarget,
+  image: string | undefined,
+): Promise<Diagnosis[]> {
+  const doors = doorsOf(target)
+  const diagnoses: Diagnosis[] = []
+  const states: DoorState[] = []
+  for (const door of doors) {
+    const suffix = doors.length === 1 ? '' : ` ${door.routes.join('+')}`
+    const found = await checkConnection(target, door)
+    diagnoses.push(...withSuffix(found, suffix))
+    const closedBy = found.find(({ status }) => status === 'fail')?.check
+    states.push({ door, suffix, ...(closedBy !== undefined && { closedBy }) })
+    if (closedBy === undefined) continue
+    const left = DOOR_CHECKS.filter((name) => !found.some(({ check }) => check === name))
+    diagnoses.push(...withSuffix(skipped(closedBy, suffix, left), suffix))
+  }
+  const caller = new Caller(target)
+  try {
+    await checkAccess(caller, target, { states, diagnoses })
+    await checkFunctions({ caller, target, doors }, image, { states, diagnoses })
+  } catch (thrown) {
+    diagnoses.push(broken(thrown))
+  } finally {
+    caller.close()
+  }
+  const hosts = states.flatMap(({ door, closedBy }) => (closedBy === 'url' ? [] : door))
+  return hosts.length === 0 ? diagnoses : [...diagnoses, checkEgress(target, hosts)]
+}
+
+/** The checks of a door, in the order they are made. */
+const DOOR_CHECKS = ['dns', 'tls', 'health', 'auth']
+
+/** The checks that depend on each route. */
+const ROUTE_CHECKS: Readonly<Record<Route, readonly string[]>> = {
+  mutate: ['mutate'],
+  validate: ['validate', 'policies', 'latency', 'clock', 'body'],
+  'image-review': ['image-review', 'policies of image-review'],
+}
+
+async function checkConnection(target: ProbeTarget, door: Door): Promise<Diagnosis[]> {
+  const url = checkUrl(target, door)
+  if (url.status === 'fail') return [url]
+  const dns = await checkDns(door)
+  return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, door))]
+}
+
+/** Checks health and authentication of each open door, and closes those that fail the latter. */
+async function checkAccess(
+  caller: Caller,
+  target: ProbeTarget,
+  { states, diagnoses }: { states: readonly DoorState[]; diagnoses: Diagnosis[] },
+): Promise<void> {
+  for (const each of states) {
+    if (each.closedBy !== undefined) continue
+    diagnoses.push(...withSuffix(await checkHealth(caller, each.door), each.suffix))
+    const auth = await checkAuth(caller, target, each.door)
+    diagnoses.push(...withSuffix([auth], each.suffix))
+    if (auth.status === 'fail') each.closedBy = auth.check
+  }
+}
+
+/** Sends reviews to the functions behind the open doors and checks the responses. */
+async function checkFunctions(
+  probe: Probe,
+  image: string | undefined,
+  { states, diagnoses }: { states: readonly DoorState[]; diagnoses: Diagnosis[] },
+): Promise<void> {
+  const closing = (route: Route) => {
+    const behind = states.find(({ door }) => door.routes.includes(route))
+    return behind?.closedBy && skipped(behind.closedBy, behind.suffix, ROUTE_CHECKS[route])
+  }
+  let pod = doctorPod(image)
+  const noMutate = closing('mutate')
+  if (!noMutate) {
+    const mutated = await checkMutate(probe, pod)
+    diagnoses.push(...mutated.diagnoses)
+    pod = mutated.pod
+  } else diagnoses.push(...noMutate)
+  const { applied } = probe.target
+  const coverage = applied ? checkCoverage(probe.target.cluster, applied) : []
+  const noValidate = closing('validate')
+  if (!noValidate) {
+    diagnoses.push(...(await checkValidate(probe, pod)))
+    const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
+    if (isOther) diagnoses.push(await checkNames(probe))
+    else if (!noMutate) diagnoses.push(...(await checkOtherGroups(probe, image)))
+    if (applied) diagnoses.push(await checkApplied(probe, applied.webhooks), ...coverage)
+    const { diagnoses: latency, answers } = await checkLatency(probe, image)
+    diagnoses.push(...latency, checkClock(answers, probe.target.now()))
+    diagnoses.push(await checkBodyLimit(probe))
+    if (image === undefined) diagnoses.push(NO_IMAGE)
+  } else {
+    diagnoses.push(...noValidate)
+    if (applied) diagnoses.push(skip('applied', 'not looked at, because validate cannot be asked'))
+    diagnoses.push(...coverage)
+  }
+  if (probe.target.cluster.imageReview === undefined) return
+  // The API server reviews images after the mutating webhooks have pinned them.
+  diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, imageOf(pod)))))
+}
+
+function withSuffix(diagnoses: readonly Diagnosis[], suffix: string): Diagnosis[] {
+  return diagnoses.map((each) => ({ ...each, check: `${each.check}${suffix}` }))
+}
+
+/** `skip` diagnoses for the checks that the failure of `closedBy` prevents. */
+function skipped(closedBy: string, suffix: string, names: readonly string[]): Diagnosis[] {
+  const why = closedBy === 'tls' ? ': the token is shown to nobody unknown' : ''
+  return names.map((check) => skip(check, `not looked at, because of ${closedBy}${suffix}${why}`))
+}
+
+async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> {
+  const answers = await Promise.all(
+    ['/livez', '/readyz'].map(async (path) => ({ path, ...(await caller.get(`${url}${path}`)) })),
+  )
+  const bad = answers.filter(({ status }) => status !== 200)
+  const found = answers.map(({ path, status }) => `${path} ${status}`).join(', ')
+  if (bad.some(({ status }) => status >= 500)) {
+    const fix = 'a load balancer sends no review to an instance that answers so: look into its log'
+    return [fail('health', found, fix)]
+  }
+  return [
+    bad.length === 0
+      ? ok('health', found)
+      : warn('health', found, 'route /livez and /readyz to a function, for whoever watches it'),
+  ]
+}
+
+/** Checks that a random token gets 404 and the cluster's token does not. */
+async function checkAuth(caller: Caller, target: ProbeTarget, door: Door): Promise<Diagnosis> {
+  const { cluster, bearer, client } = target
+  const route = (['validate', 'mutate'] as const).find((each) => door.routes.includes(each))
+  const body = route === undefined ? imageReviewBody() : dryRunReview(doctorPod()).body
+  const post = (token: string) =>
+    caller.post(routeUrl({ cluster, token }, door, route ?? 'image-review'), body)
+  const wrong = await post(newToken())
+  const right = await post(target.token)
+  if (wrong.status !== 404) {
+    const found = `a wrong token gets HTTP ${wrong.status} in place of 404`
+    const fix =
+      'whatever answers there lets in anybody, or is no Countersign: look at the routes of the front door'
+    return fail('auth', found, fix)
+  }
+  if (right.status !== 404) return ok('auth', 'the token is accepted, another gets 404')
+  const causes = [
+    'the token is none of the deployed ones: deploy, or `countersign tokens rotate`',
+    ...(cluster.notAfter ? [`the cluster ends at ${cluster.notAfter}`] : []),
+    ...(cluster.cidrs
+      ? ['this machine is in none of cidrs: ask from where the control plane is']
+      : []),
+    ...(cluster.bearer && bearer === undefined
+      ? ['the cluster wants a bearer: --bearer-file']
+      : []),
+    ...(cluster.mtls && client === undefined
+      ? ['the cluster wants a client certificate: --client-cert and --client-key']
+      : []),
+    `cluster ${cluster.name} is not in the deployed config: build and deploy`,
+  ]
+  return fail('auth', 'the token gets 404, as whoever has none', causes.join('; or '))
+}
+
+function checkClock(answers: readonly TimedResponse[], now: number): Diagnosis {
+  const dates = answers.flatMap(({ date }) => date ?? [])
+  const last = dates.at(-1)
+  if (last === undefined) return skip('clock', 'no answer has a Date header')
+  // The header is truncated to whole seconds.
+  const off = Math.max(0, Math.abs(now - last) - 1000)
+  const seconds = Math.round((last - now) / 1000)
+  const found =
+    off === 0 ? 'within a second of this machine' : `${seconds} s from the clock of this machine`
+  const fix =
+    'correct whichever is wrong with NTP; seals count for minutes, and key services refuse calls of wrong clocks'
+  if (off > SKEW_FAIL_MS) return fail('clock', found, fix)
+  return off > SKEW_WARN_MS ? warn('clock', found, fix) : ok('clock', found)
+}
+
+function broken(thrown: unknown): Diagnosis {
+  const { code, name, message } = thrown as { code?: string; name?: string; message?: string }
+  const what = name === 'TimeoutError' ? 'no answer within 35 s' : (code ?? message ?? 'unknown')
+  return fail(
+    'calls',
+    `the connection broke: ${what}`,
+    'look at the front door: its log, its timeouts, and what it does with bodies',
+  )
+}

@@ -1,0 +1,83 @@
+import { newToken } from '#cli/common/token.ts'
+import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
+import { doorFor, routeUrl } from './doors.ts'
+import { diagnoseFindings, findingsIn } from './findings.ts'
+import { imageReviewBody } from './pods.ts'
+import { diagnosePolicySet, type Probe, truncated } from './reviews.ts'
+import { type Diagnosis, fail, type ProbeTarget } from './types.ts'
+
+const CHECK = 'image-review'
+/** The query that the API server's client appends: its per-request timeout. */
+const TIMEOUT_QUERY = '?timeout=30s'
+
+/**
+ * Checks that image reviews get 404 with a wrong token, and with the cluster's token a response
+ * that the review plugin accepts. Rejects on connection failure.
+ */
+export async function checkImageReview(
+  probe: Probe,
+  image: string | undefined,
+): Promise<Diagnosis[]> {
+  const { caller, target, doors } = probe
+  const door = doorFor(doors, CHECK)
+  const body = imageReviewBody(image)
+  const ask = (token: string) =>
+    caller.post(`${routeUrl({ ...target, token }, door, CHECK)}${TIMEOUT_QUERY}`, body)
+  const wrong = await ask(newToken())
+  if (wrong.status !== 404) {
+    const fix = 'whatever answers there is no Countersign: look at the routes of the front door'
+    return [fail(CHECK, `a wrong token gets HTTP ${wrong.status} in place of 404`, fix)]
+  }
+  const { status, text } = await ask(target.token)
+  if (status === 404) {
+    const fix =
+      'deploy the function for image reviews that `countersign build` writes, and lead POST /v1/{cluster}/{token}/image-review to it'
+    return [fail(CHECK, 'HTTP 404', fix)]
+  }
+  const fix = 'an API server counts this as no answer, and admits no Pod: look into the log'
+  if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
+  const read = readAnswer(text)
+  if (typeof read === 'string') return [fail(CHECK, read, fix)]
+  const policies = diagnosePolicySet(
+    `policies of ${CHECK}`,
+    getOwn(annotationsOf(read), AUDIT_POLICY_SET),
+    {
+      expected: target.reviewedPolicySet,
+      cluster: target.cluster.name,
+    },
+  )
+  return [diagnoseVerdict(read, target), policies]
+}
+
+/** The `status` of an ImageReview response, or the reason the response is invalid. */
+function readAnswer(text: string): JsonObject | string {
+  try {
+    const answer = parseJson(text)
+    if (!isJsonObject(answer)) return 'the answer is no object'
+    const [kind, version] = [getOwn(answer, 'kind'), getOwn(answer, 'apiVersion')]
+    if (kind !== 'ImageReview' || version !== 'imagepolicy.k8s.io/v1alpha1') {
+      return 'the answer is no ImageReview of imagepolicy.k8s.io/v1alpha1'
+    }
+    const status = getOwn(answer, 'status')
+    const isVerdict = isJsonObject(status) && typeof getOwn(status, 'allowed') === 'boolean'
+    return isVerdict ? status : 'the answer has no status.allowed, which an API server takes for no'
+  } catch (thrown) {
+    return `the answer is no JSON: ${toAdmissionError(thrown, 'reading').message}`
+  }
+}
+
+function diagnoseVerdict(status: JsonObject, target: ProbeTarget): Diagnosis {
+  const reason = getOwn(status, 'reason')
+  const found =
+    getOwn(status, 'allowed') === true
+      ? 'allowed'
+      : `denied: ${truncated(typeof reason === 'string' ? reason : 'no reason given')}`
+  return diagnoseFindings(CHECK, found, [reason, ...findingsIn(annotationsOf(status))], target)
+}
+
+function annotationsOf(status: JsonObject): JsonObject {
+  const annotations = getOwn(status, 'auditAnnotations')
+  return isJsonObject(annotations) ? annotations : {}
+}

@@ -1,0 +1,273 @@
+import { type AcceptedResponse, acceptedResponse } from '#cli/emulators/apiserver/response.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
+import { applyPatch } from '#shared/admission/patch.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { CallFailure } from '#shared/apiserver/webhooks/failure.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
+import { annotationOf, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
+import { readOutcomes } from '#shared/seal/record.ts'
+import type { Caller, TimedResponse } from './caller.ts'
+import { type Door, doorFor, routeUrl } from './doors.ts'
+import { diagnoseFindings, findingsIn } from './findings.ts'
+import { doctorPod, dryRunReview } from './pods.ts'
+import {
+  type Diagnosis,
+  fail,
+  type NamedPolicies,
+  ok,
+  type ProbeTarget,
+  skip,
+  warn,
+} from './types.ts'
+
+/** Size of the largest object that the API server accepts and may send for review, characters. */
+const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
+const MAX_QUOTED_CHARS = 300
+
+/** The client, settings and doors that the review checks share. */
+export interface Probe {
+  caller: Caller
+  target: ProbeTarget
+  doors: readonly Door[]
+}
+
+/** A review's response after the API server's validation of it. */
+type Reviewed =
+  | { status: 'answered'; response: AcceptedResponse; answered: TimedResponse }
+  | { status: 'unusable'; reason: string; answered: TimedResponse }
+
+/** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
+export async function review(
+  { caller, target, doors }: Probe,
+  phase: Phase,
+  object: Record<string, unknown>,
+  named: NamedPolicies | undefined = target.groups[0],
+): Promise<Reviewed> {
+  const { uid, body } = dryRunReview(object)
+  const url = `${routeUrl(target, doorFor(doors, phase), phase, named)}?timeout=${timeoutOf(target.cluster, phase)}s`
+  const answered = await caller.post(url, body)
+  if (answered.status !== 200) {
+    return { status: 'unusable', reason: `HTTP ${answered.status}`, answered }
+  }
+  try {
+    return {
+      status: 'answered',
+      response: acceptedResponse(answered.text, uid, phase),
+      answered,
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof CallFailure)) throw thrown
+    return { status: 'unusable', reason: truncated(thrown.message), answered }
+  }
+}
+
+/** Checks a dry run of the mutate phase, and returns the patched Pod too. */
+export async function checkMutate(
+  probe: Probe,
+  pod: Record<string, unknown>,
+): Promise<{ diagnoses: Diagnosis[]; pod: Record<string, unknown> }> {
+  const mutated = await review(probe, 'mutate', pod)
+  // The Pod is JSON, and patching an object yields an object.
+  const final =
+    mutated.status === 'answered'
+      ? (applyPatch(pod as JsonObject, mutated.response.patch) as JsonObject)
+      : pod
+  // Reported only on a mismatch; validate's policy set is always reported.
+  const policies = diagnosePolicies('policies of mutate', mutated, probe.target)
+  const isOther = policies.status === 'fail'
+  return {
+    diagnoses: [
+      diagnosePhase('mutate', mutated, probe.target, errorsIn(final)),
+      ...(isOther ? [policies] : []),
+    ],
+    pod: final,
+  }
+}
+
+/** Checks a dry run of the validate phase: the response, its policy set and audit mode. */
+export async function checkValidate(
+  probe: Probe,
+  pod: Record<string, unknown>,
+): Promise<Diagnosis[]> {
+  const { target } = probe
+  const validated = await review(probe, 'validate', pod)
+  const diagnoses = [
+    diagnosePhase('validate', validated, target),
+    diagnosePolicies('policies', validated, target),
+  ]
+  const mode = diagnoseMode(validated, target)
+  return mode === undefined ? diagnoses : [...diagnoses, mode]
+}
+
+/** Checks both phases for each group of policies after the first, which the other checks ask. */
+export async function checkOtherGroups(
+  probe: Probe,
+  image: string | undefined,
+): Promise<Diagnosis[]> {
+  const diagnoses: Diagnosis[] = []
+  for (const group of probe.target.groups.slice(1)) {
+    const own = { ...probe, target: { ...probe.target, groups: [group] } }
+    const mutated = await checkMutate(own, doctorPod(image))
+    const validated = diagnosePhase(
+      'validate',
+      await review(own, 'validate', mutated.pod),
+      own.target,
+    )
+    const suffix = ` by ${group.names[0]}${group.names.length > 1 ? ', …' : ''}`
+    for (const each of [...mutated.diagnoses.slice(0, 1), validated]) {
+      diagnoses.push({ ...each, check: `${each.check}${suffix}` })
+    }
+  }
+  return diagnoses
+}
+
+/** Mutate always allows, so its errors show only in the outcomes annotation that it writes. */
+function errorsIn(pod: Record<string, unknown>): string[] {
+  // The Pod is JSON.
+  const text = annotationOf(pod as JsonObject, OUTCOMES_ANNOTATION)
+  return [...readOutcomes(text ?? '{}')]
+    .filter(([, { status }]) => status === 'error')
+    .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
+}
+
+function diagnosePhase(
+  phase: Phase,
+  reviewed: Reviewed,
+  target: ProbeTarget,
+  errors: readonly string[] = [],
+): Diagnosis {
+  if (reviewed.status === 'unusable') {
+    const fix = 'an API server counts this as a failed call: look into the log of the function'
+    return fail(phase, reviewed.reason, fix)
+  }
+  const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
+  const code = Number(status?.code ?? 0)
+  const message = truncated(String(status?.message ?? ''))
+  const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
+  const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
+  const fault = auditAnnotations['mutate-error']
+  if (fault !== undefined || code >= 429) {
+    const what = fault === undefined ? found : `${found}; did not finish: ${fault}`
+    return fail(phase, what, 'the function could not do its work: its log has the reason')
+  }
+  const told = warnings.length === 0 ? '' : `; warns: ${truncated(warnings.join('; '))}`
+  // Under Audit, a registry that cannot be reached shows nowhere else in the answer.
+  const findings = allowed && told === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
+  const audited = findings === undefined ? '' : `; Audit lets in: ${truncated(String(findings))}`
+  const texts = [
+    ...errors,
+    // What mutate finds against the Pod, validate reports too.
+    ...(phase === 'validate' ? [status?.message, ...findingsIn(auditAnnotations)] : []),
+    ...warnings.filter((each) => /^(Policy \S+ error|images were not pinned): /.test(each)),
+  ]
+  return diagnoseFindings(phase, `${found}${told}${audited}`, texts, target)
+}
+
+/** Compares the policy set in a response's audit annotation with that of the local files. */
+export function diagnosePolicySet(
+  check: string,
+  deployed: unknown,
+  { expected, cluster }: { expected: string; cluster: string },
+): Diagnosis {
+  if (deployed === expected) return ok(check, `policy set ${deployed}, as in these files`)
+  return typeof deployed !== 'string'
+    ? fail(check, 'the answer names no policy set', 'deploy the functions of this version')
+    : fail(
+        check,
+        `policy set ${truncated(deployed)} is deployed, these files are ${expected}`,
+        `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed. Where a policy was removed, apply \`countersign webhooks\` before you deploy (docs/changing-policies.md)`,
+      )
+}
+
+function diagnosePolicies(
+  check: string,
+  reviewed: Reviewed,
+  { policySet, cluster }: ProbeTarget,
+): Diagnosis {
+  return reviewed.status === 'unusable'
+    ? skip(check, 'no answer to read it from')
+    : diagnosePolicySet(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
+        expected: policySet,
+        cluster: cluster.name,
+      })
+}
+
+function diagnoseMode(reviewed: Reviewed, { cluster }: ProbeTarget): Diagnosis | undefined {
+  const isAudited =
+    reviewed.status === 'answered' && reviewed.response.auditAnnotations[AUDIT_MODE] !== undefined
+  if (cluster.mode !== 'audit' && !isAudited) return undefined
+  const found = `${cluster.name} is in audit mode: nothing is denied`
+  return warn(
+    'mode',
+    found,
+    'set mode: enforce in the config and deploy when what would be denied is right',
+  )
+}
+
+/** Checks that a maximum-size object gets through; a lower body limit fails every such call. */
+export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
+  const check = 'body'
+  const large = {
+    ...doctorPod(),
+    padding: 'x'.repeat(LARGE_OBJECT_CHARS),
+  }
+  const reviewed = await review(probe, 'validate', large)
+  const own = probe.target.cluster.limits?.bodyBytes
+  if (reviewed.status === 'unusable') {
+    const fix =
+      'raise the limit of the front door to 7 MB, or keep such objects away with a matchCondition'
+    return fail(check, `a review of 3 MiB gets ${reviewed.reason}`, fix)
+  }
+  const code = Number(reviewed.response.status?.code)
+  if (code >= 429) {
+    const found = `a review of 3 MiB is denied (${code}): ${truncated(String(reviewed.response.status?.message))}`
+    return fail(check, found, 'the function could not do its work: its log has the reason')
+  }
+  if (code !== 413) return ok(check, 'a review of 3 MiB is read')
+  return own !== undefined && own <= LARGE_OBJECT_CHARS
+    ? ok(check, `a review of 3 MiB is denied, as limits.bodyBytes ${own} says`)
+    : warn(check, 'a review of 3 MiB is denied for its size', 'raise limits.bodyBytes and deploy')
+}
+
+/** Times validate calls against the configured timeout. */
+export async function checkLatency(
+  probe: Probe,
+  image: string | undefined,
+): Promise<{ diagnoses: Diagnosis[]; answers: TimedResponse[] }> {
+  const { target } = probe
+  const answers: TimedResponse[] = []
+  const faults: string[] = []
+  for (let call = 0; call < target.calls; call++) {
+    const reviewed = await review(probe, 'validate', doctorPod(image))
+    answers.push(reviewed.answered)
+    const code = reviewed.status === 'answered' ? Number(reviewed.response.status?.code) : 0
+    if (reviewed.status === 'unusable') faults.push(reviewed.reason)
+    else if (code >= 429) faults.push(`denied (${code})`)
+  }
+  if (faults.length > 0) {
+    const found = `${faults.length} of ${answers.length} calls failed: ${faults[0]}`
+    const fix = 'each such call denies a Pod: look into the logs of the front door and the function'
+    return { diagnoses: [fail('latency', found, fix)], answers }
+  }
+  const times = answers.map(({ ms }) => ms).sort((a, b) => a - b)
+  const [median = 0, slowest = 0] = [times[times.length >> 1], times.at(-1)]
+  const seconds = timeoutOf(target.cluster, 'validate')
+  const found = `median ${median.toFixed(0)} ms, slowest ${slowest.toFixed(0)} ms of ${answers.length}; validate may take ${seconds} s, mutate ${timeoutOf(target.cluster, 'mutate')} s`
+  const fix =
+    'raise timeouts in the config and the webhooks, bring the function nearer to the cluster, or give it more memory or provisioned concurrency'
+  if (slowest >= seconds * 1000) return { diagnoses: [fail('latency', found, fix)], answers }
+  const diagnosis = slowest > seconds * 500 ? warn('latency', found, fix) : ok('latency', found)
+  return { diagnoses: [diagnosis], answers }
+}
+
+function timeoutOf({ timeouts }: ClusterConfig, phase: Phase): number {
+  return timeouts[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
+}
+
+/** Truncates a string for quoting in a diagnosis. */
+export function truncated(text: string): string {
+  return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS - 1)}…`
+}

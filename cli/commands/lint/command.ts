@@ -1,0 +1,121 @@
+import { Command, Option } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { count } from '#cli/common/output.ts'
+import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import type { Diagnostic, LintResult } from './diagnostics.ts'
+import { lintPaths } from './paths.ts'
+import { toSarif } from './sarif.ts'
+import { withStatus } from './status.ts'
+
+const FORMATS = ['text', 'json', 'yaml', 'sarif'] as const
+
+interface LintOptions {
+  config?: string
+  outputFile?: string
+  strict?: true
+  output: (typeof FORMATS)[number]
+}
+
+/** `countersign lint`: reports all errors and warnings in policies, exceptions and config. */
+export function lintCommand(cli: Cli): Command {
+  return new Command('lint')
+    .description(
+      'Check policies, exceptions and config: every fault with its line, and every note.',
+    )
+    .argument('[path...]', "files and folders (default: the config's policies)")
+    .addOption(configOption('optional'))
+    .option('--strict', 'warnings are faults')
+    .addOption(
+      new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
+    )
+    .addOption(outputFileOption())
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('lint', (paths: string[], options: LintOptions, command: Command) =>
+        lint(cli.io, paths, options, command.getOptionValueSource('config') === 'default'),
+      ),
+    )
+}
+
+async function lint(
+  io: Io,
+  paths: readonly string[],
+  { config, strict, output, outputFile }: LintOptions,
+  isNearest: boolean,
+): Promise<ExitCode> {
+  const result = await lintPaths(paths, config, isNearest)
+  for (const { path, message } of result.placeholders) io.err(`note: ${path}: ${message}\n`)
+  const diagnostics = strict ? result.diagnostics.map(asError) : result.diagnostics
+  const errors = diagnostics.filter(({ severity }) => severity === 'error').length
+  const counts = { errors, warnings: diagnostics.length - errors }
+  // The report is the documents, so diagnostics go to standard error.
+  if (output === 'yaml') io.err(lines(io, diagnostics, result))
+  const report = (to: Io): string => {
+    switch (output) {
+      case 'json':
+        return `${JSON.stringify({ ...summaryOf(result), ...counts, findings: diagnostics }, null, 2)}\n`
+      case 'sarif':
+        return `${JSON.stringify(toSarif(diagnostics), null, 2)}\n`
+      case 'yaml':
+        return withStatus(result.files).map(kubernetesYaml).join('---\n')
+      case 'text':
+        return lines(to, diagnostics, result)
+    }
+  }
+  const inputs = [...result.files.map(({ file }) => file), ...(config ? [config] : [])]
+  await refuseOverwrite(outputFile ? [outputFile] : [], inputs)
+  await writeOutput(io, outputFile, (to) => [report(to)])
+  return errors === 0 ? 0 : 1
+}
+
+function asError(diagnostic: Diagnostic): Diagnostic {
+  return { ...diagnostic, severity: 'error' }
+}
+
+function summaryOf({ files, policies }: LintResult) {
+  return { files: files.length, policies: policies.size }
+}
+
+/** Formats one compiler-style line per diagnostic, and a summary. */
+function lines(io: Io, diagnostics: readonly Diagnostic[], result: LintResult): string {
+  const { red, yellow, green } = io.colors
+  const texts = diagnostics.map((diagnostic) => {
+    const { severity, file, line, column, path, message } = diagnostic
+    const place = line > 0 ? `${file}:${line}:${column}` : file
+    const word = severity === 'error' ? red('error') : yellow('warning')
+    const text = path === '' ? message : `${path}: ${message}`
+    return `${place}: ${word}: ${text.replaceAll(/\s*\n\s*/g, ' ')}\n`
+  })
+  const errors = diagnostics.filter(({ severity }) => severity === 'error').length
+  const verdict = errors === 0 ? green('no faults') : red(count(errors, 'fault'))
+  const { files, policies } = summaryOf(result)
+  const looked = `${count(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
+  return `${texts.join('')}${looked}: ${verdict}, ${count(diagnostics.length - errors, 'warning')}\n`
+}
+
+const HELP = `
+Policies and exceptions are read as \`countersign build\` reads them, with the config's keys, logins
+and trusted roots. References between the config and its policies are checked too, unless --config
+comes with other paths than its policy folder.
+
+Warnings are about valid but suspicious things: gaps in what a policy covers, and fields that
+Kyverno accepts but does not enforce, with what they do here.
+
+A folder with a config in it is checked as a project: the config, its policies, and its test files.
+Deployment templates and other files outside the policy folder are passed over.
+
+-o yaml prints every policy that can be read with its status.autogen, the policies for Pod
+controllers that follow from it; findings go to stderr. -o sarif is for code hosts.
+
+Exit codes: 0 no faults, 1 faults (with --strict also warnings), 2 something could not be read.
+
+Examples:
+  $ countersign lint
+  $ countersign lint infra/policies --strict
+  $ countersign lint policies/signed.yaml exceptions/ --config infra/countersign.yaml
+  $ countersign lint -o sarif > lint.sarif
+  $ countersign lint policies/signed.yaml -o yaml 2>/dev/null
+`

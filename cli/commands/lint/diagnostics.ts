@@ -1,0 +1,183 @@
+import { placeholderNotes } from '#cli/common/placeholder.ts'
+import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
+import { readPolicyFolder } from '#cli/config/policy-files.ts'
+import type { PolicySettings } from '#cli/config/policy-settings.ts'
+import { loadTrust } from '#cli/config/trust/store.ts'
+import type { TextFile } from '#cli/files/read.ts'
+import { resolveFrom } from '#cli/files/resolve.ts'
+import { readYaml } from '#cli/files/yaml.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import {
+  compareTexts,
+  type LoadedPolicies,
+  type PolicyFault,
+  policyKey,
+} from '#shared/policy/types.ts'
+import { kyvernoNotes } from './kyverno-notes.ts'
+
+/** An error or warning with its source location. */
+export interface Diagnostic extends Omit<PolicyFault, 'code'> {
+  severity: 'error' | 'warning'
+  code: PolicyFault['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
+}
+
+/** The files that were linted, and their diagnostics. */
+export interface LintResult {
+  files: readonly TextFile[]
+  /** The keys of the valid policies, which autogen variants share. */
+  policies: ReadonlySet<string>
+  diagnostics: readonly Diagnostic[]
+  /** No findings: a project has to pass `--strict` before a cloud can give it an address. */
+  placeholders: readonly Fault[]
+}
+
+/**
+ * Lints the config and the policy documents under `paths`, by default the config's policy folder.
+ * Throws `CONFIG_INVALID` or `POLICY_INVALID` if the input cannot be read at all.
+ */
+export async function lintFiles(
+  paths: readonly string[],
+  named: string | undefined,
+): Promise<LintResult> {
+  if (named === undefined && paths.length === 0) {
+    const message = 'there is no countersign.yaml here or above: name files or folders, or --config'
+    throw new AdmissionError('CONFIG_INVALID', message)
+  }
+  const config = named === undefined ? undefined : await lintConfig(named)
+  const fallback =
+    named !== undefined && config?.read === undefined ? await readPolicySettings(named) : undefined
+  const folders = paths.length > 0 ? paths : foldersOf(config?.read, fallback)
+  const { files, unread } = await filesOf(folders, fallback !== undefined)
+  const options = config?.read?.policyOptions ?? fallback?.options ?? (await defaultLoadOptions())
+  const loaded = await loadPolicies(
+    files.map(({ file, text }) => ({ name: file, text })),
+    options,
+  )
+  const diagnostics = [
+    ...(config?.diagnostics ?? []),
+    ...unread,
+    ...loaded.faults.map((fault): Diagnostic => ({ severity: 'error', ...fault })),
+    ...[...loaded.warnings, ...kyvernoNotes(files)].map(
+      (note): Diagnostic => ({ severity: 'warning', ...note }),
+    ),
+    ...(paths.length > 0 || named === undefined
+      ? []
+      : await deploymentDiagnostics(named, config?.read, loaded)),
+    // Must follow `loadPolicies`: the notes concern the trusted roots that the policies used.
+    ...(config?.read?.trust.notes() ?? []).map((note) =>
+      toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
+    ),
+  ]
+  const policies = new Set(loaded.policies.map(policyKey))
+  const placeholders =
+    config?.read && paths.length === 0 ? placeholderNotes(config.read.config) : []
+  return { files, policies, diagnostics: inOrder(diagnostics), placeholders }
+}
+
+/** Reads the policy files. A read error is thrown, or with `hasOtherFaults` made a diagnostic. */
+async function filesOf(
+  folders: readonly string[],
+  hasOtherFaults: boolean,
+): Promise<{ files: readonly TextFile[]; unread: readonly Diagnostic[] }> {
+  try {
+    const read = await Promise.all(folders.map(readPolicyFolder))
+    const notes = read.flatMap((each) => each.notes)
+    return {
+      files: read.flatMap((each) => each.files),
+      unread: notes.map((note) => ({ severity: 'warning', ...note })),
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError) || !hasOtherFaults) throw thrown
+    const { message, faults } = thrown
+    const all = faults.length === 0 ? [{ path: folders[0] ?? '', message }] : faults
+    return { files: [], unread: all.map((fault) => toDiagnostic(fault, 'error', 'POLICY_INVALID')) }
+  }
+}
+
+function foldersOf(read: ConfigFiles | undefined, fallback: PolicySettings | undefined): string[] {
+  if (read !== undefined) return [resolveFrom(read.folder, read.config.policies)]
+  return fallback === undefined ? [] : [fallback.policies]
+}
+
+async function defaultLoadOptions(): Promise<LoadOptions> {
+  const now = Date.now()
+  return { ...(await loadTrust([], '', now)).options, now }
+}
+
+/** The parsed config, or its diagnostics. */
+export async function lintConfig(
+  file: string,
+): Promise<{ read: ConfigFiles | undefined; diagnostics: Diagnostic[] }> {
+  try {
+    return { read: await readConfig(file), diagnostics: [] }
+  } catch (thrown) {
+    // An error without faults means that the file was unreadable.
+    if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) throw thrown
+    const diagnostics = thrown.faults.map((fault) => toDiagnostic(fault, 'error', 'CONFIG_INVALID'))
+    return { read: undefined, diagnostics }
+  }
+}
+
+/** What is wrong between a config and its own policy folder, whichever files were asked about. */
+export async function lintReferences(file: string): Promise<Diagnostic[]> {
+  try {
+    return (await lintFiles([], file)).diagnostics.filter(
+      (each) => each.file === file && each.severity === 'error',
+    )
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    const place = (await readYaml(file)).locate('policies')
+    const fault = { path: place, message: `policies: ${thrown.message}` }
+    return [toDiagnostic(fault, 'error', 'CONFIG_INVALID')]
+  }
+}
+
+/** Cross-checks the config against the policies. */
+async function deploymentDiagnostics(
+  file: string,
+  read: ConfigFiles | undefined,
+  { policies, faults }: LoadedPolicies,
+): Promise<Diagnostic[]> {
+  // A policy that failed to load must not be reported again as missing.
+  if (read === undefined || faults.length > 0) return []
+  const yaml = await readYaml(file)
+  const error = (where: string, message: string) =>
+    toDiagnostic(
+      { path: yaml.locate(where), message: `${where}: ${message}` },
+      'error',
+      'CONFIG_INVALID',
+    )
+  if (policies.length === 0) {
+    return [error('policies', 'holds no policy; a deployment without any would admit everything')]
+  }
+  try {
+    await createDeployment(read.config, policies)
+    return []
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    return thrown.faults.map((fault) => error(fault.path, fault.message))
+  }
+}
+
+/** Converts a fault whose `path` is `file:line:column` and whose message may start with a field. */
+export function toDiagnostic(
+  { path: place, message }: Fault,
+  severity: Diagnostic['severity'],
+  code: Diagnostic['code'],
+): Diagnostic {
+  const [, file = place, line = '0', column = '0'] = /^(.*):(\d+):(\d+)$/s.exec(place) ?? []
+  const [, inside = '', rest = message] = /^([\w.[\]"-]+): (.*)$/s.exec(message) ?? []
+  const at = { file, line: Number(line), column: Number(column), path: inside }
+  return { severity, code, ...at, message: inside === '' ? message : rest }
+}
+
+/** Deduplicates diagnostics and sorts them by file and position. */
+export function inOrder(diagnostics: readonly Diagnostic[]): Diagnostic[] {
+  const texts = new Map(diagnostics.map((diagnostic) => [JSON.stringify(diagnostic), diagnostic]))
+  return [...texts.values()].sort(
+    (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,
+  )
+}

@@ -1,0 +1,90 @@
+import path from 'node:path'
+import { readPolicySettings } from '#cli/config/files.ts'
+import { fileNote, leftOutNotes } from '#cli/config/left-out.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { readTest } from '../test/document.ts'
+import {
+  type Diagnostic,
+  inOrder,
+  type LintResult,
+  lintConfig,
+  lintFiles,
+  lintReferences,
+  toDiagnostic,
+} from './diagnostics.ts'
+import { isBelow, sortOut } from './sort-out.ts'
+
+const OUTSIDE = "is not deployed: it is outside of the folder that the config's policies names"
+
+/**
+ * Lints whatever the paths hold: a config with its policies, tests, and policies by themselves.
+ * A config that is only the nearest one gives way to that of the paths.
+ * Throws `CONFIG_INVALID` or `POLICY_INVALID` if the input cannot be read at all.
+ */
+export async function lintPaths(
+  paths: readonly string[],
+  named: string | undefined,
+  isNearest: boolean,
+): Promise<LintResult> {
+  if (paths.length === 0) return lintFiles(paths, named)
+  const settings = named === undefined ? undefined : await readPolicySettings(named)
+  const { configs, tests, policies, outside, unread } = await sortOut(paths, settings?.policies)
+  const results: LintResult[] = []
+  for (const config of configs) results.push(await lintFiles([], config))
+  // Tests and drafts may reuse the name of a policy, so they are not loaded with the deployed ones.
+  const own = configs.length === 1 ? configs[0] : undefined
+  const config = isNearest ? (own ?? named) : (named ?? own)
+  for (const group of [...byTest(policies, tests), ...outside.map((file) => [file])]) {
+    results.push(await lintFiles(group, config))
+  }
+  const notes = [...outside.map((file) => fileNote(file, OUTSIDE)), ...(await leftOutNotes(unread))]
+  const files = new Map(
+    results.flatMap((each) => each.files).map((each) => [path.resolve(each.file), each]),
+  )
+  const diagnostics = [
+    // A config is checked even if the paths hold nothing to be read with it.
+    ...(results.length === 0 && named !== undefined ? (await lintConfig(named)).diagnostics : []),
+    ...results.flatMap((each) => each.diagnostics),
+    ...notes.map((note): Diagnostic => ({ severity: 'warning', ...note })),
+  ]
+  // A config that the user names may be there for its keys alone.
+  const isWhole = settings !== undefined && paths.some((each) => isSame(each, settings.policies))
+  if (named !== undefined && configs.length === 0 && (isNearest || isWhole)) {
+    diagnostics.push(...(await lintReferences(named)))
+  }
+  for (const test of tests) diagnostics.push(...(await testDiagnostics(test)))
+  return {
+    files: [...files.values()],
+    policies: new Set(results.flatMap((each) => [...each.policies])),
+    diagnostics: inOrder(diagnostics),
+    placeholders: results.flatMap((each) => each.placeholders),
+  }
+}
+
+function isSame(a: string, b: string): boolean {
+  return path.relative(a, b) === ''
+}
+
+/** The files in the folder of each test, and all others. */
+function byTest(files: readonly string[], tests: readonly string[]): string[][] {
+  const deepestFirst = tests.map((test) => path.dirname(test)).sort((a, b) => b.length - a.length)
+  const groups = new Map<string | undefined, string[]>()
+  for (const file of files) {
+    const folder = deepestFirst.find((each) => isBelow(file, each))
+    groups.set(folder, [...(groups.get(folder) ?? []), file])
+  }
+  return [...groups.values()]
+}
+
+async function testDiagnostics(file: string): Promise<Diagnostic[]> {
+  try {
+    await readTest(file)
+    return []
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    const { faults, message } = thrown
+    return (faults.length > 0 ? faults : [{ path: file, message }]).map((fault) =>
+      toDiagnostic(fault, 'error', 'CONFIG_INVALID'),
+    )
+  }
+}

@@ -1,0 +1,134 @@
+import path from 'node:path'
+import { Command, Option } from 'commander'
+import { badInput } from '#cli/common/faults.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { count, formatOption, print } from '#cli/common/output.ts'
+import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import { readTextIfThere } from '#cli/files/read.ts'
+import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
+import { readSources } from './inputs.ts'
+import { inOrder, type MigratedPolicy, migrate } from './migration.ts'
+import type { MigrationNote, NoteLevel } from './notes.ts'
+import type { MigrationSettings } from './plan.ts'
+import { noteLine } from './policy.ts'
+import { versionParser } from './versions.ts'
+
+interface MigrateOptions extends Omit<MigrationSettings, 'secret'> {
+  out: string
+  force?: true
+  dryRun?: true
+  output: Format
+}
+
+/** `countersign migrate`: writes image policies and tests for the policies of other verifiers. */
+export function migrateCommand(cli: Cli): Command {
+  const noMatch = new Option(
+    '--unmatched <action>',
+    "policy-controller's no-match-policy (default: that of its ConfigMap, or deny)",
+  ).choices(['deny', 'warn', 'allow'])
+  return new Command('migrate')
+    .description('Translate policies of Kyverno, policy-controller and Connaisseur.')
+    .argument('<path...>', 'files and folders, or - for standard input')
+    .option('--out <folder>', 'where policies/ and tests/ are written', 'migrated')
+    .option('--force', 'replace files that are there')
+    .option('--dry-run', 'write nothing')
+    .option('-n, --namespace <name>', 'for a Kyverno Policy that names none')
+    .option(
+      '--kyverno-version <version>',
+      'the release that runs the policies, such as 1.18',
+      versionParser([1], '1.18'),
+    )
+    .option(
+      '--connaisseur-version <version>',
+      'the release that runs the values, such as 3.3',
+      versionParser([2, 3], '3.3'),
+    )
+    .addOption(noMatch)
+    .option(
+      '--newest-attestation',
+      "accept that Kyverno's conditions see only the newest attestation",
+    )
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('migrate', (paths: string[], options: MigrateOptions) =>
+        run(cli.io, paths, options),
+      ),
+    )
+}
+
+async function run(io: Io, paths: readonly string[], options: MigrateOptions): Promise<ExitCode> {
+  const { out, dryRun = false } = options
+  const sources = await readSources(io, paths)
+  const migration = await migrate(sources.origins, options)
+  const notes = inOrder([...sources.notes, ...migration.notes])
+  if (migration.policies.length === 0 && !notes.some(({ level }) => level !== 'note')) {
+    io.err(notes.map((note) => `${noteLine(note)}\n`).join(''))
+    throw badInput(
+      'found no ClusterPolicy or Policy with verifyImages, no ClusterImagePolicy and no values of Connaisseur',
+    )
+  }
+  const files = migration.files.map(([name, content]) => ({ file: path.join(out, name), content }))
+  if (!dryRun) {
+    await refuseOverwrite(
+      files.map(({ file }) => file),
+      sources.files,
+    )
+    if (!options.force) await refuseChanges(files)
+    await writeWhole(files)
+  }
+  const policies = migration.policies.map((each) => ({ ...each, file: path.join(out, each.file) }))
+  const complete = notes.every(({ level }) => level === 'note')
+  print(io, options.output, { complete, written: !dryRun, policies, notes }, () =>
+    textOf(policies, notes, options),
+  )
+  return complete ? 0 : 1
+}
+
+async function refuseChanges(files: readonly NewContent[]): Promise<void> {
+  const changed: string[] = []
+  for (const { file, content } of files) {
+    if ((await isThere(file)) && (await readTextIfThere(file)) !== content) changed.push(file)
+  }
+  if (changed.length === 0) return
+  const more = changed.length > 1 ? ` and ${count(changed.length - 1, 'other file')}` : ''
+  throw badInput(`will not replace ${changed[0]}${more}: give --force, or another --out`)
+}
+
+function textOf(
+  policies: readonly MigratedPolicy[],
+  notes: readonly MigrationNote[],
+  { out, dryRun }: MigrateOptions,
+): string {
+  const told = (level: NoteLevel) => notes.filter((note) => note.level === level).length
+  const made = policies.length === 1 ? '1 policy' : `${policies.length} policies`
+  const hasTests = !dryRun && policies.some(({ cases }) => cases > 0)
+  const lines = [
+    ...notes.map(noteLine),
+    ...policies.map(({ file, actions, closed, cases }) => {
+      const facts = [...actions, count(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
+      return `${dryRun ? 'would write' : 'wrote'} ${file} (${facts.join(', ')})`
+    }),
+    `${made}: ${told('closed')} closed, ${told('omitted')} omitted, ${count(told('note'), 'note')}`,
+    ...(hasTests ? [`Next: countersign test ${path.join(out, 'tests')} --offline`] : []),
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+const HELP = `
+Reads Kyverno's ClusterPolicy and Policy with verifyImages, policy-controller's ClusterImagePolicy,
+and the Helm values of Connaisseur 2 and 3. Keys are also taken from Secrets among the input.
+Each policy gets a test whose expected results are those of the original.
+
+What has no counterpart is told with its file and line, here and in the policy's comments:
+  closed   the policy is written, and denies more than the original until you finish it
+  omitted  nothing is written for this part, so nothing enforces it
+  note     a difference to know of, or something that the config needs
+
+Exit codes: 0 everything is migrated, 1 something is closed or omitted, 2 bad input or usage.
+
+Examples:
+  $ countersign migrate kyverno/
+  $ kubectl get clusterimagepolicies -o yaml | countersign migrate - --unmatched deny
+  $ countersign migrate values.yaml --dry-run -o json
+`

@@ -1,0 +1,68 @@
+import { stat } from 'node:fs/promises'
+import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
+import type { Io } from '#cli/common/io.ts'
+import { readPolicyFolder } from '#cli/config/policy-files.ts'
+import type { TextFile } from '#cli/files/read.ts'
+import { objectsOf, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
+import { Faults, isRecord } from '#shared/policy/document/shape.ts'
+import { type MigrationNote, Origin, stringAt, textOf, valueAt } from './notes.ts'
+
+/** The objects in files, folders and standard input. What cannot be parsed may be a policy, and is told. */
+export async function readSources(io: Io, paths: readonly string[]) {
+  refuseStdinTwice(paths)
+  const files = new Map<string, TextFile>()
+  const notes: MigrationNote[] = []
+  for (const name of paths) {
+    const isFolder = name !== '-' && (await stat(name).catch(() => undefined))?.isDirectory()
+    const read = isFolder
+      ? await readPolicyFolder(name)
+      : { files: [await readInput(io, name)], notes: [] }
+    for (const each of read.files) files.set(each.file, each)
+    for (const { code: _, ...note } of read.notes) notes.push({ level: 'omitted', ...note })
+  }
+  const origins: Origin[] = []
+  for (const { file, text } of files.values()) {
+    const { documents, faults } = readDocuments(text)
+    for (const { place, message } of faults) {
+      notes.push({ level: 'omitted', file, ...place, path: '', message })
+    }
+    for (const document of documents) {
+      const found = new Faults()
+      const objects = objectsOf(document, found).flatMap(itemsOf)
+      origins.push(...objects.map((object) => new Origin(file, object)))
+      for (const { path, message } of found.found) {
+        notes.push({ level: 'omitted', file, ...document.place(path), path: '', message })
+      }
+    }
+  }
+  return { files: [...files.keys()], origins, notes }
+}
+
+/** The items of a typed list such as `ClusterPolicyList`, which may leave out their own kind. */
+function itemsOf(object: SourceObject): SourceObject[] {
+  const { apiVersion, kind, items } = object.value
+  if (typeof kind !== 'string' || !kind.endsWith('List') || !Array.isArray(items)) return [object]
+  return items.map((item, index) => ({
+    document: object.document,
+    path: [...object.path, 'items', index],
+    value: { apiVersion, kind: kind.slice(0, -'List'.length), ...(isRecord(item) && item) },
+  }))
+}
+
+/** The entries of the one Secret of this name among the objects. */
+export function secretAmong(origins: readonly Origin[], name: string, namespace?: string) {
+  const [secret, ...more] = origins
+    .map(({ object }) => object.value)
+    .filter((value) => value.kind === 'Secret' && stringAt(value, 'metadata', 'name') === name)
+    .filter(
+      (value) =>
+        !namespace || (stringAt(value, 'metadata', 'namespace') ?? namespace) === namespace,
+    )
+  if (secret === undefined || more.length > 0) return undefined
+  const entriesOf = (field: string, encoding: BufferEncoding) =>
+    Object.entries(valueAt(secret, field) ?? {}).map(([key, value]): [string, string] => [
+      key,
+      Buffer.from(textOf(value), encoding).toString(),
+    ])
+  return Object.fromEntries([...entriesOf('data', 'base64'), ...entriesOf('stringData', 'utf8')])
+}

@@ -1,0 +1,158 @@
+import { loadTrust } from '#cli/config/trust/store.ts'
+import { connaisseurPath, migratableKind } from '#shared/policy/document/foreign.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { compareTexts } from '#shared/policy/types.ts'
+import { connaisseurPlans } from './connaisseur/values.ts'
+import { secretAmong } from './inputs.ts'
+import { kyvernoPlans } from './kyverno/policy.ts'
+import { type MigrationNote, type Origin, stringAt } from './notes.ts'
+import { type MigrationSettings, type PolicyPlan, unmet } from './plan.ts'
+import { writePolicy } from './policy.ts'
+import { policyControllerPlans } from './policy-controller/policy.ts'
+import { TestWriter } from './tests.ts'
+
+export interface MigratedPolicy {
+  name: string
+  namespace?: string
+  /** Relative to the output folder. */
+  file: string
+  /** `file:line` of what it was made from. */
+  source: string
+  actions: readonly string[]
+  /** It denies more than the original, because a part has no counterpart. */
+  closed: boolean
+  /** The number of expected results in its test. */
+  cases: number
+}
+
+export interface Migration {
+  policies: MigratedPolicy[]
+  notes: MigrationNote[]
+  /** Contents by path, relative to the output folder. */
+  files: [string, string][]
+}
+
+/** Translates all objects. They are taken together: one's Secret or absence bears on another. */
+export async function migrate(
+  origins: readonly Origin[],
+  options: Omit<MigrationSettings, 'secret'>,
+): Promise<Migration> {
+  const plans = plansOf(origins, options)
+  const load = await loadOptions()
+  const tests = new TestWriter()
+  const policies: MigratedPolicy[] = []
+  const files: Migration['files'] = []
+  const stems = new Set<string>()
+  for (const planned of plans) {
+    const { plan, stem } = uniquelyNamed(planned, stems)
+    const written = await writePolicy(plan, load)
+    if (written === undefined) continue
+    const { name, namespace, origin, actions } = plan
+    const file = `policies/${stem}.yaml`
+    files.push([file, written.text])
+    policies.push({
+      name,
+      ...(namespace && { namespace }),
+      file,
+      source: `${origin.file}:${origin.place.line}`,
+      actions,
+      closed: origin.notes.some(({ level }) => level === 'closed'),
+      cases: tests.add(plan, stem, written.attestors),
+    })
+  }
+  for (const [name, text] of tests.files()) files.push([`tests/${name}`, text])
+  const notes = [...origins, ...plans.map(({ origin }) => origin)].flatMap((each) => each.notes)
+  return { policies, notes, files }
+}
+
+function plansOf(origins: readonly Origin[], options: Omit<MigrationSettings, 'secret'>) {
+  const settings: MigrationSettings = {
+    ...options,
+    secret: (name, namespace) => secretAmong(origins, name, namespace),
+  }
+  const plans = [
+    ...origins.flatMap((each) => objectPlans(each, settings)),
+    ...policyControllerPlans(origins, settings),
+  ]
+  const lenient = plans.find(
+    ({ actions, checks }) => !actions.includes('Deny') && checks.length > 0,
+  )
+  return plans.map((plan) => (lenient ? withoutRequired(plan, lenient) : plan))
+}
+
+/** One good signature meets `required`, even where a policy that denies nothing wants more. */
+function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
+  if (!plan.digests.required || !plan.actions.includes('Deny')) return plan
+  const reason = `required would also admit an image that meets only a part of ${lenient.title}: enforce that, or name attestors here`
+  return { ...plan, checks: [{ demand: unmet(plan.origin, reason), message: 'not verified' }] }
+}
+
+function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] {
+  const { value } = origin.object
+  const system = migratableKind(value)
+  if (system !== undefined) return system === 'kyverno' ? kyvernoPlans(origin, settings) : []
+  const path = connaisseurPath(value)
+  if (path !== undefined) return connaisseurPlans(origin, path, settings)
+  const kind = stringAt(value, 'kind') ?? ''
+  const apiVersion = stringAt(value, 'apiVersion') ?? ''
+  const at = origin.at('kind')
+  if (kind === 'PolicyException' && apiVersion.startsWith('kyverno.io/')) {
+    at.tell(
+      'closed',
+      'write this as a PolicyException of policies.kyverno.io; until then it exempts nothing',
+    )
+  } else if (kind.endsWith('ImageValidatingPolicy') || kind === 'PolicyException') {
+    at.tell('note', 'this needs no migration: copy it to your policies')
+  } else if (looksLikePolicy(value, kind)) {
+    at.tell(
+      'omitted',
+      `${kind || 'an object without a kind'} of ${apiVersion || 'no apiVersion'} is not known`,
+    )
+  }
+  return []
+}
+
+/** A misspelt kind or group must not drop a policy in silence. */
+function looksLikePolicy(value: Record<string, unknown>, kind: string): boolean {
+  return (
+    /^Cluster(Image)?Policy$/i.test(kind) ||
+    /"(verifyImages|authorities)":\[/.test(JSON.stringify(value))
+  )
+}
+
+/** Rules may have any text for a name, and policies of several sources may share one. */
+function uniquelyNamed(plan: PolicyPlan, stems: Set<string>) {
+  const base = slugOf(plan.name)
+  const prefix = plan.namespace === undefined ? '' : `${slugOf(plan.namespace)}_`
+  let name = base
+  // `images` is the folder of the tests' layouts.
+  for (let number = 2; stems.has(prefix + name) || prefix + name === 'images'; number++) {
+    name = `${base}-${number}`
+  }
+  stems.add(prefix + name)
+  return { plan: { ...plan, name }, stem: prefix + name }
+}
+
+/** Leaves room for a number within the 63 characters of a label. */
+function slugOf(name: string): string {
+  const plain = name
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-')
+    .slice(0, 58)
+  return plain.replaceAll(/^-|-$/g, '') || 'policy'
+}
+
+/** Loads as any config would that has the key services; the notes say which those are. */
+async function loadOptions(): Promise<LoadOptions> {
+  const now = Date.now()
+  const { options } = await loadTrust([], '', now)
+  return { ...options, now, kmsRegion: 'us-east-1', kmsVault: { address: 'https://vault.invalid' } }
+}
+
+/** Each note once, by file and position. */
+export function inOrder(notes: readonly MigrationNote[]): MigrationNote[] {
+  const distinct = new Map(notes.map((note) => [JSON.stringify(note), note]))
+  return [...distinct.values()].sort(
+    (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,
+  )
+}

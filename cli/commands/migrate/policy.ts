@@ -1,0 +1,138 @@
+import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { UNFINISHED_MIGRATION } from '#shared/policy/compile/migration-notes.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { contradiction } from '#shared/policy/document/unmatchable.ts'
+import { DemandWriter } from './demands.ts'
+import { indented, not, quoted } from './expression.ts'
+import type { MigrationNote } from './notes.ts'
+import { type MigratedAttestor, type PolicyPlan, unmet } from './plan.ts'
+import { given } from './signers.ts'
+import { resourceRules } from './workloads.ts'
+
+/** A policy that loads. */
+export interface WrittenPolicy {
+  text: string
+  attestors: readonly MigratedAttestor[]
+}
+
+/**
+ * Writes a plan as YAML and loads it. An attestor that does not load vouches for nothing; any other
+ * fault leaves the policy unwritten. Both are told at the plan's origin.
+ */
+export async function writePolicy(
+  plan: PolicyPlan,
+  options: LoadOptions,
+): Promise<WrittenPolicy | undefined> {
+  const isIdle = Object.values(plan.conditions).some(({ cel }) => cel === 'false')
+  if (isIdle || contradiction(plan.namespaceSelector, plan.namespace) !== undefined) {
+    return plan.origin.tell('omitted', 'this applies to no workload that is created or updated')
+  }
+  const unusable = new Set<MigratedAttestor>()
+  for (;;) {
+    const writer = new DemandWriter(unusable)
+    const body = compact(kubernetesYaml(documentOf(plan, writer)))
+    const { faults } = await loadPolicies([{ name: plan.name, text: body }], options)
+    const attestors = writer.attestors.map(({ planned }) => planned)
+    if (faults.length === 0) return { text: `${headOf(plan)}${body}`, attestors }
+    const before = unusable.size
+    for (const { path, message } of faults) {
+      const attestor = attestors[Number(/^spec\.attestors\[(\d+)]/.exec(path)?.[1])]
+      if (attestor === undefined || unusable.has(attestor)) continue
+      unusable.add(attestor)
+      unmet(attestor.origin, message)
+    }
+    if (unusable.size > before) continue
+    for (const { path, message } of faults) {
+      plan.origin.tell('omitted', `the policy would not load: ${path}: ${message}`)
+    }
+    return undefined
+  }
+}
+
+/** Puts each list of the resource rules on one line. Their words need no quotes between brackets. */
+function compact(yaml: string): string {
+  return yaml.replace(/^ {4}resourceRules:\n( {6}.*\n)+/m, (rules) =>
+    rules.replaceAll(/:\n((?: {10}- .*\n)+)/g, (_, items: string) => {
+      return `: [${items.replaceAll(/^ +- /gm, '').trim().replaceAll('\n', ', ')}]\n`
+    }),
+  )
+}
+
+function documentOf(plan: PolicyPlan, writer: DemandWriter): object {
+  const { name, namespace, annotations, timeoutSeconds } = plan
+  const checks = plan.checks
+    .map(({ demand, message }) => ({ cel: writer.cel(demand), demand, message }))
+    .filter(({ cel }) => cel !== 'true')
+  const failing = checks.map((_, index) => `failing${checks.length > 1 ? index + 1 : ''}`)
+  const isClosed = plan.origin.notes.some(({ level }) => level === 'closed')
+  const validations = checks.map(({ cel, message }, index) => {
+    const text = isClosed && cel === 'false' ? UNFINISHED_MIGRATION : message
+    return {
+      expression: `variables.${failing[index]}.size() == 0`,
+      messageExpression: `${quoted(`${text}: `)} + variables.${failing[index]}.join(', ')`,
+    }
+  })
+  const variables = checks.map(({ cel }, index) => ({
+    name: failing[index],
+    expression: filtered('variables.images', not(cel)),
+  }))
+  const conditions = Object.entries(plan.conditions).filter(([, { cel }]) => cel !== 'true')
+  const lists = ['containers', 'initContainers', 'ephemeralContainers']
+  const images = [...lists, ...(plan.hasVolumes ? ['volumes'] : [])].map((list) => `images.${list}`)
+  const all = images.join(' + ')
+  const selected = plan.filter === undefined ? all : filtered(`(${all})`, plan.filter)
+  return {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: `${namespace === undefined ? '' : 'Namespaced'}ImageValidatingPolicy`,
+    metadata: given({ name, namespace, annotations: given(annotations ?? {}) }),
+    spec: given({
+      validationActions: plan.actions,
+      failurePolicy: plan.failurePolicy,
+      webhookConfiguration: given({ timeoutSeconds }),
+      matchConstraints: given({
+        namespaceSelector: plan.namespaceSelector,
+        resourceRules: resourceRules(plan.kinds),
+      }),
+      matchConditions: filled(conditions.map(([name, { cel }]) => ({ name, expression: cel }))),
+      matchImageReferences: plan.references,
+      images: plan.hasVolumes && [{ name: 'volumes', expression: IMAGE_VOLUMES }],
+      credentials: plan.credentials,
+      validationConfigurations: plan.digests,
+      attestors: writer.attestors.map(({ name, planned }) => ({ name, ...planned.fields })),
+      attestations: filled(writer.attestations.map(({ name, fields }) => ({ name, ...fields }))),
+      variables: filled(variables) && [{ name: 'images', expression: selected }, ...variables],
+      validations: filled(validations) ?? [{ expression: 'true' }],
+    }),
+  }
+}
+
+function filtered(list: string, condition: string): string {
+  return condition === 'true' ? list : `${list}.filter(ref,\n${indented(condition)})`
+}
+
+function filled<T>(list: readonly T[]): readonly T[] | undefined {
+  return list.length > 0 ? list : undefined
+}
+
+function headOf({ title, origin }: PolicyPlan): string {
+  const { file, line } = origin.place
+  const lines = new Set([`Migrated from ${title}, ${file}:${line}`, ...origin.notes.map(noteLine)])
+  return [...lines].map(comment).join('')
+}
+
+/** A note on one line, as compilers write them. */
+export function noteLine({ file, line, column, level, path, message }: MigrationNote): string {
+  const place = line > 0 ? `${file}:${line}:${column}` : file
+  return printable(`${place}: ${level}: ${path === '' ? '' : `${path}: `}${message}`)
+}
+
+/** A line break from the input must not end the comment. */
+function comment(text: string): string {
+  return `# ${printable(text).replaceAll(/(?=.{97})(.{40,96}) /g, '$1\n#   ')}\n`
+}
+
+function printable(text: string): string {
+  return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]+/gu, ' ')
+}

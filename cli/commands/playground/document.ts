@@ -1,0 +1,40 @@
+import { readFile } from 'node:fs/promises'
+import path from 'node:path'
+import { packageRoot, packageVersion } from '#cli/common/package.ts'
+import { pageHead } from '#shared/apiserver/display/page/head.ts'
+import type { Markup } from '#shared/apiserver/display/page/html.ts'
+
+interface PageParts {
+  title: string
+  body: Markup
+  /** Files of `cli/pages`, beyond those that a trace needs. */
+  styles?: readonly string[]
+  script?: string
+}
+
+const TRACE_STYLES = ['trace/report.css', 'trace/timeline.css']
+
+/** A page that needs no other file. */
+export async function htmlDocument({
+  title,
+  body,
+  styles = [],
+  script,
+}: PageParts): Promise<string> {
+  const sheets = await Promise.all(
+    [...TRACE_STYLES, ...styles].map((file) => readFile(browserFile(file), 'utf8')),
+  )
+  const head = pageHead({ title, version: packageVersion(), style: sheets.join('\n'), script })
+  return `${head}
+<body>
+${body.html}
+${script === undefined ? '' : `<script>${script}</script>`}
+</body>
+</html>
+`
+}
+
+/** The path of a file in `cli/pages`, which the package ships as source. */
+export function browserFile(name: string): string {
+  return path.join(packageRoot(), 'cli/pages', name)
+}

@@ -1,0 +1,199 @@
+import { stat } from 'node:fs/promises'
+import { Command, Option } from 'commander'
+import { badInput } from '#cli/common/faults.ts'
+import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { escapeOutput } from '#cli/common/terminal.ts'
+import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import { parseDuration } from '#functions/door/deadline.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { Coverage } from './coverage.ts'
+import { csvLines } from './csv.ts'
+import { reportDocuments } from './documents.ts'
+import { Fold, type FoldOptions, type Omissions, type Result, summaryOf } from './fold.ts'
+import { htmlPage } from './html/page.ts'
+import { Tally } from './html/tally.ts'
+import { junitLines } from './junit.ts'
+import { gapsOf, readLogs } from './logs.ts'
+import { sarifLines } from './sarif.ts'
+import { jsonLines, textLines } from './text.ts'
+
+type ReportFormat = 'policyreport' | 'openreports' | 'sarif' | 'junit' | 'csv' | 'text' | 'json'
+
+const WRITERS: Readonly<
+  Record<ReportFormat, (io: Io, results: readonly Result[]) => Iterable<string>>
+> = {
+  policyreport: (_, results) => reportDocuments('policyreport', results),
+  openreports: (_, results) => reportDocuments('openreports', results),
+  sarif: (_, results) => sarifLines(results),
+  junit: (_, results) => junitLines(results),
+  csv: (_, results) => csvLines(results),
+  text: textLines,
+  json: (_, results) => jsonLines(results),
+}
+
+const FORMATS = [...Object.keys(WRITERS), 'html']
+
+interface ReportOptions {
+  output?: ReportFormat | 'html' | undefined
+  /** The earlier name of `output`. */
+  format?: ReportFormat | 'html'
+  html?: string
+  since?: string
+  cluster?: string[]
+  policy?: string[]
+  admitted?: boolean
+  outputFile?: string
+  failOn?: 'fail' | 'error'
+}
+
+/** `countersign report`: aggregates the events that the functions logged into reports. */
+export function reportCommand(cli: Cli): Command {
+  return new Command('report')
+    .description('Turn logged decisions into PolicyReports, OpenReports, SARIF, JUnit or CSV.')
+    .argument('[files...]', "logs or events, also AWS's JSON and gzip; - or none is standard input")
+    .addOption(
+      new Option('-o, --output <format>', 'output format, text by default').choices(FORMATS),
+    )
+    .addOption(
+      new Option('-f, --format <format>', 'the same as --output')
+        .choices(FORMATS)
+        .conflicts('output')
+        .hideHelp(),
+    )
+    .addOption(outputFileOption())
+    .option('--html <file>', 'write one page with verdicts over time and what Audit lets through')
+    .option('--since <time>', 'ignore older decisions: 24h, or 2026-11-30T00:00:00Z')
+    .option('--cluster <name...>', 'these clusters only')
+    .option('--policy <name...>', 'these policies only, by name or namespace/name')
+    .option('--admitted', 'leave out requests that were denied')
+    .addOption(
+      new Option('--fail-on <status>', 'exit 1 on these; fail means errors too').choices([
+        'fail',
+        'error',
+      ]),
+    )
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('report', (files: string[], options: ReportOptions) =>
+        report(cli.io, logsOf(cli.io, files), {
+          ...options,
+          output: options.format ?? options.output,
+        }),
+      ),
+    )
+}
+
+function logsOf(io: Io, files: readonly string[]): readonly string[] {
+  if (files.length > 0) return files
+  if (!io.isInputTerminal) return ['-']
+  throw badInput(
+    'no log to read: name a file, as in `countersign report validate.log`, or pipe one in',
+  )
+}
+
+async function report(io: Io, files: readonly string[], options: ReportOptions): Promise<ExitCode> {
+  const { output, outputFile, html, failOn } = options
+  if (html !== undefined) await refuseLogAsPage(html)
+  await refuseOverwrite(
+    [outputFile, html].flatMap((file = '-') => (file === '-' ? [] : file)),
+    files.map((file) => (file === '-' ? '/dev/stdin' : file)),
+  )
+  const filters: FoldOptions = {
+    ...(options.since !== undefined && { since: sinceOf(options.since, Date.now()) }),
+    ...(options.cluster !== undefined && { clusters: options.cluster }),
+    ...(options.policy !== undefined && { policies: options.policy }),
+    admittedOnly: options.admitted === true,
+  }
+  const format = output ?? (html === undefined || outputFile !== undefined ? 'text' : undefined)
+  const pages = [...(html === undefined ? [] : [html]), ...(format === 'html' ? [outputFile] : [])]
+  const writer = format === undefined || format === 'html' ? undefined : WRITERS[format]
+  // A page only counts, so on its own it takes logs of more resources than a fold may hold.
+  const fold = writer === undefined && failOn === undefined ? undefined : new Fold(filters)
+  const tally = pages.length > 0 ? new Tally(filters) : undefined
+  const coverage = new Coverage(filters)
+  const read = await readLogs(io, files, {
+    event(event) {
+      coverage.add(event)
+      fold?.add(event)
+      tally?.add(event)
+    },
+    decision: (record) => tally?.addDecision(record),
+  })
+  const results = fold?.results() ?? []
+  const gaps = [...gapsOf(read), ...coverage.gaps()]
+  for (const file of pages) {
+    if (tally) await writeOutput(io, file, () => [htmlPage(tally, filters, gaps)])
+  }
+  if (writer) await writeOutput(io, outputFile, (to) => writer(to, results))
+  io.err(escapeOutput(io, notes(fold?.omitted, gaps, results, options)))
+  const { fail, error } = summaryOf(results)
+  if (failOn === undefined) return 0
+  // A request that was denied before any policy came to a result is an error too.
+  const unjudged = options.admitted ? 0 : (fold?.omitted.withoutPolicy ?? 0)
+  if (error + unjudged > 0 || (failOn === 'fail' && fail > 0)) return 1
+  // Missing or unreadable events could hide a failure, so `--fail-on` must not pass.
+  return gaps.length > 0 ? 2 : 0
+}
+
+/** `report --html validate.log` is easily typed, and would replace the log with its page. */
+async function refuseLogAsPage(file: string): Promise<void> {
+  if (/\.html?$/i.test(file) || file.startsWith('/dev/')) return
+  const there = await stat(file).catch(() => undefined)
+  if (!there?.isFile() || there.size === 0) return
+  const message = `--html ${file} would replace that file: name the page to write, such as report.html`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+/** Warnings about gaps in the report and about mixed clusters, one per line. */
+function notes(
+  omitted: Omissions | undefined,
+  gaps: readonly string[],
+  results: readonly Result[],
+  { output }: ReportOptions,
+): string {
+  const clusters = new Set(results.map(({ cluster }) => cluster))
+  const isForOne = output === 'policyreport' || output === 'openreports'
+  const said = [
+    ...gaps,
+    omitted?.withoutPolicy
+      ? `${omitted.withoutPolicy} requests were denied before any policy came to a result`
+      : '',
+    isForOne && clusters.size > 1
+      ? `reports of ${clusters.size} clusters: apply each to its own, with --cluster`
+      : '',
+  ]
+  return said
+    .filter(Boolean)
+    .map((note) => `countersign report: ${note}\n`)
+    .join('')
+}
+
+function sinceOf(text: string, now: number): number {
+  const days = /^(\d{1,5})d$/.exec(text)?.[1]
+  const ago = days === undefined ? parseDuration(text) : Number(days) * 86_400_000
+  if (ago !== undefined) return now - ago
+  const time = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN
+  if (!Number.isNaN(time)) return time
+  const message = `--since ${JSON.stringify(text)}: expected a time such as 24h, 7d or 2026-11-30T00:00:00Z`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+const HELP = `
+The last decision of each policy about each resource counts. Dry runs, the mutate phase and
+deletions are in no report. Reports have names that follow from cluster and resource, so that
+applying them again replaces them. -f and --format mean the same as -o.
+
+The page of --html counts every review, not only the last. Nothing else is written beside it unless
+-o or --output-file ask for it.
+
+Exit codes: 0 fine, 1 --fail-on found something, 2 bad input, or --fail-on with missing or
+unreadable events.
+
+Examples:
+  $ aws logs tail /aws/lambda/countersign-prod-validate --since 1d | countersign report
+  $ aws logs filter-log-events --log-group-name /aws/lambda/countersign-prod-validate | countersign report --html report.html
+  $ countersign report validate.log --cluster prod-eu -o policyreport | kubectl apply --server-side -f -
+  $ countersign report events/*.ndjson.gz -o sarif --output-file countersign.sarif
+  $ countersign report validate.log --since 24h -o junit --fail-on fail
+`

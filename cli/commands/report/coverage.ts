@@ -1,0 +1,36 @@
+import type { PolicyEvent } from '#shared/reports/event.ts'
+import { type FoldOptions, isWanted } from './fold.ts'
+
+/** Notices logs that have events, but none about what was asked: their report would look clean. */
+export class Coverage {
+  readonly #clusters: Set<string>
+  readonly #policies: Set<string>
+  #hasEvents = false
+  #hasVerdicts = false
+
+  constructor({ clusters, policies }: FoldOptions) {
+    this.#clusters = new Set(clusters)
+    this.#policies = new Set(policies)
+  }
+
+  add(event: PolicyEvent): void {
+    this.#hasEvents = true
+    if (event.phase !== 'mutate') this.#hasVerdicts = true
+    this.#clusters.delete(event.cluster)
+    for (const name of this.#policies) {
+      if (isWanted({ policies: [name] }, event, 0)) this.#policies.delete(name)
+    }
+  }
+
+  /** What the logs say nothing about, a sentence each. */
+  gaps(): string[] {
+    if (!this.#hasEvents) return []
+    return [
+      ...(this.#hasVerdicts
+        ? []
+        : ['all events are of the mutate phase: give the log of the validate function too']),
+      ...[...this.#clusters].map((name) => `no event is of --cluster ${JSON.stringify(name)}`),
+      ...[...this.#policies].map((name) => `no event is of --policy ${JSON.stringify(name)}`),
+    ]
+  }
+}

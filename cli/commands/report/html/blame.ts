@@ -1,0 +1,15 @@
+import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
+
+/**
+ * The images that a finding is about: those with a reason, else those that its message names, else
+ * those that nobody verified. If all were verified, the finding is about them all.
+ */
+export function imagesAtFault({ images, reasons = [], message = '' }: PolicyEvent): EventImage[] {
+  const words = new Set(message.split(/[.:]?(?:[\s,;"'()[\]]|$)/))
+  const candidates = [
+    images.filter(({ image }) => reasons.some((each) => each.image === image)),
+    images.filter(({ image }) => words.has(image)),
+    images.filter(({ verifiedBy }) => verifiedBy.length === 0),
+  ]
+  return candidates.find((some) => some.length > 0) ?? images
+}

@@ -1,0 +1,67 @@
+import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
+import type { PolicyEvent } from '#shared/reports/event.ts'
+
+/** What became of a review, worst first. */
+export const OUTCOMES = ['denied', 'undecided', 'warned', 'admitted'] as const
+export type ReviewOutcome = (typeof OUTCOMES)[number]
+export type OutcomeCounts = Record<ReviewOutcome, number>
+
+export function noCounts(): OutcomeCounts {
+  return { denied: 0, undecided: 0, warned: 0, admitted: 0 }
+}
+
+export function totalOf({ denied, undecided, warned, admitted }: OutcomeCounts): number {
+  return denied + undecided + warned + admitted
+}
+
+/** What one policy made of a review, whatever other policies did. */
+export function outcomeOf({ status, action, verdict }: PolicyEvent): ReviewOutcome {
+  if (status === 'pass' || status === 'skip') return 'admitted'
+  // A violation that an update did not bring has the action `deny`, and is admitted.
+  if (action !== 'deny' || verdict === 'allow') return 'warned'
+  return status === 'fail' ? 'denied' : 'undecided'
+}
+
+export function worseOf(a: ReviewOutcome, b: ReviewOutcome): ReviewOutcome {
+  return OUTCOMES.indexOf(a) <= OUTCOMES.indexOf(b) ? a : b
+}
+
+/** Rows by name, up to a bound. */
+export class Rows<Row> {
+  readonly named = new Map<string, Row>()
+  /** True once a name found no room. */
+  isFull = false
+
+  /** The row of a name, made if there is room for it. */
+  at(name: string, make: () => Row, room = MAX_TALLIED_NAMES): Row | undefined {
+    const known = this.named.get(name)
+    if (known !== undefined) return known
+    if (this.named.size >= room) {
+      this.isFull = true
+      return undefined
+    }
+    const row = make()
+    this.named.set(name, row)
+    return row
+  }
+}
+
+/** A map that forgets its oldest entries, and always keeps the last `size`. */
+export class Recent<Value> {
+  readonly #size: number
+  #young = new Map<string, Value>()
+  #old = new Map<string, Value>()
+
+  constructor(size: number) {
+    this.#size = size
+  }
+
+  get(key: string): Value | undefined {
+    return this.#young.get(key) ?? this.#old.get(key)
+  }
+
+  set(key: string, value: Value): void {
+    if (this.#young.size >= this.#size) [this.#old, this.#young] = [this.#young, new Map()]
+    this.#young.set(key, value)
+  }
+}

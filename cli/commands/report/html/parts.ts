@@ -1,0 +1,69 @@
+import { numberText } from '#shared/apiserver/display/numbers.ts'
+import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
+import { MAX_TALLIED_NAMES, MAX_TALLY_ROWS } from '#shared/limits/events.ts'
+import { printable } from '#shared/scan/reports/common/escape.ts'
+import type { ReviewOutcome } from './counts.ts'
+
+export const LABELS: Readonly<Record<ReviewOutcome, string>> = {
+  denied: 'Denied',
+  undecided: 'Denied by an error',
+  warned: 'Admitted with findings',
+  admitted: 'Admitted',
+}
+
+/** Rows that are seen before the reader asks for more. */
+const FIRST_ROWS = 8
+/** A name or message on the page, characters. */
+const TEXT_CHARS = 300
+
+/** Text of the log on one line, without characters that reorder or hide what follows. */
+export function shown(text: string): string {
+  return printable(text, TEXT_CHARS)
+}
+
+/** `2026-11-30 10:00`, in UTC. */
+export function timeText(time: number, to: 'day' | 'minute' | 'second' = 'minute'): string {
+  // The bar of the earliest date there is starts before it.
+  const [day, clock = ''] = new Date(Math.max(time, -8.64e15)).toISOString().split('T')
+  return `${day} ${clock.slice(0, { day: 0, minute: 5, second: 8 }[to])}`.trim()
+}
+
+export function percentOf(part: number, whole: number): string {
+  return `${whole === 0 ? 0 : Number(((100 * part) / whole).toFixed(2))}%`
+}
+
+export function card(id: string, title: string, note: string, body: Markup | false): Markup {
+  return html`<section class="card" id="${id}">
+    <header><h2>${title}</h2><p class="muted">${note}</p></header>
+    ${body}
+  </section>`
+}
+
+/** A cell with a number. On a narrow screen it shows the name of its column. */
+export function figure(label: string, text: string, className = ''): Markup {
+  return html`<td class="figure ${className}" data-label="${label}">${text}</td>`
+}
+
+interface TableParts<Row> {
+  /** The first column names the row, and the others hold figures. */
+  columns: readonly string[]
+  rows: readonly Row[]
+  cells: (row: Row) => Markup
+  isFull?: boolean
+}
+
+/** A table of bounded length that says what it leaves out. */
+export function table<Row>({ columns, rows, cells, isFull }: TableParts<Row>): Markup {
+  const listed = rows.slice(0, MAX_TALLY_ROWS)
+  const [name, ...figures] = columns
+  const left = rows.length - listed.length
+  const line = (row: Row, index: number) =>
+    html`<tr class="${index >= FIRST_ROWS && 'later'}">${cells(row)}</tr>`
+  return html`<table>
+    <thead><tr><th scope="col">${name}</th>${figures.map((each) => html`<th scope="col" class="figure">${each}</th>`)}</tr></thead>
+    <tbody>${listed.map(line)}</tbody>
+  </table>
+  ${listed.length > FIRST_ROWS && html`<label class="more"><input type="checkbox"> Show ${listed.length} rows</label>`}
+  ${left > 0 && html`<p class="foot muted">${numberText(left)} more are not listed. Narrow the report with --since, --cluster or --policy, or use -o csv.</p>`}
+  ${isFull && html`<p class="foot muted">The log has more names than this table counts (at most ${numberText(MAX_TALLIED_NAMES)}). The totals above have them all.</p>`}`
+}

@@ -1,0 +1,217 @@
+import { withoutDigests } from '#shared/engine/messages/reporting.ts'
+import { MAX_TALLIED_NAMES, REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
+import { isRecord } from '#shared/policy/document/shape.ts'
+import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
+import { type FoldOptions, isWanted, resourceName } from '../fold.ts'
+import { reasonsAbout } from '../reasons.ts'
+import { imagesAtFault } from './blame.ts'
+import {
+  noCounts,
+  type OutcomeCounts,
+  outcomeOf,
+  Recent,
+  type ReviewOutcome,
+  Rows,
+  worseOf,
+} from './counts.ts'
+import { shown } from './parts.ts'
+import { RegistryTimes } from './registries.ts'
+import { Timeline } from './timeline.ts'
+
+/** A workload that a policy found fault with. */
+export interface FaultedWorkload {
+  workload: string
+  reviews: number
+  /** Epoch milliseconds of `last`. */
+  time: number
+  last: Pick<PolicyEvent, 'policy' | 'status' | 'operation' | 'action' | 'mode'>
+  /** As the page shows it: whole messages of so many workloads would not fit into memory. */
+  message: string
+  /** The first few of the `imageCount` images at fault, each with its first few reasons. */
+  images: { image: string; reasons: string[] }[]
+  imageCount: number
+}
+
+/** Images that are named for one workload, and reasons for one image. */
+const FEW = 3
+
+/** How a review is counted so far. Its events come one by one, and a later one may be worse. */
+interface CountedReview {
+  policies: string[]
+  outcome: ReviewOutcome
+  /** The rows that count it. */
+  rows: OutcomeCounts[]
+  /** The rows of its images, which have outcomes of their own. */
+  images: { counts: OutcomeCounts; outcome: ReviewOutcome }[]
+  time: number
+  wouldDeny: boolean
+}
+
+/** Counts the reviews of a log in bounded memory. The order of events does not matter. */
+export class Tally {
+  readonly total = noCounts()
+  readonly timeline = new Timeline()
+  readonly policies = new Rows<OutcomeCounts>()
+  readonly clusters = new Rows<OutcomeCounts>()
+  readonly images = new Rows<OutcomeCounts>()
+  readonly denied = new Rows<FaultedWorkload>()
+  readonly audited = new Rows<FaultedWorkload>()
+  /** Admitted reviews that `Deny` would have refused, in all and by policy. */
+  wouldDeny = 0
+  readonly wouldDenyBy = new Rows<{ reviews: number }>()
+  /** From `decision` lines, which say whether a registry was called, and from events. */
+  readonly registries = { called: new RegistryTimes(), verified: new RegistryTimes() }
+  readonly #filters: FoldOptions
+  readonly #reviews = new Recent<CountedReview>(REMEMBERED_REVIEWS)
+
+  constructor(filters: FoldOptions) {
+    this.#filters = filters
+  }
+
+  add(event: PolicyEvent): void {
+    const time = Date.parse(event.time)
+    const { cluster, phase, uid, verdict } = event
+    if (!isWanted(this.#filters, event, time) || event.dryRun) return
+    if (verdict === 'deny' && this.#filters.admittedOnly) return
+    // The time tells apart reviews that somebody sends by hand with one uid.
+    const key = `${cluster} ${phase} ${uid} ${time}`
+    if (event.checks.live > 0) {
+      const images = event.images.map(({ image }) => image)
+      this.registries.verified.add(key, images, event.ms)
+    }
+    // Mutate refuses nothing, and validate judges the same object again.
+    if (phase === 'mutate') return
+    const review = this.#reviews.get(key) ?? this.#begin(key, event, time)
+    const variant = `${event.policy} ${event.autogen}`
+    if (review.policies.includes(variant)) return
+    review.policies.push(variant)
+    const outcome = outcomeOf(event)
+    this.#worsen(review, outcome)
+    const policy = this.policies.at(event.policy ?? NO_POLICY, noCounts)
+    if (policy) policy[outcome]++
+    const atFault = outcome === 'admitted' ? [] : imagesAtFault(event)
+    for (const each of event.images) {
+      this.#countImage(each.image, atFault.includes(each) ? outcome : 'admitted', review)
+    }
+    if (outcome === 'denied' || outcome === 'undecided') countWorkload(this.denied, event, atFault)
+    if (isAudited(event)) {
+      this.#audit(event, review)
+      countWorkload(this.audited, event, atFault)
+    }
+  }
+
+  addDecision(record: Readonly<Record<string, unknown>>): void {
+    const { cluster, phase, uid, calls, ms, images, policies, _aws: metrics } = record
+    const hasCalled = isRecord(calls) && typeof calls.registry === 'number' && calls.registry > 0
+    if (!hasCalled || typeof ms !== 'number' || typeof cluster !== 'string') return
+    if (typeof phase !== 'string' || typeof uid !== 'string') return
+    if (record.dryRun || (record.verdict === 'deny' && this.#filters.admittedOnly)) return
+    // Only embedded metrics give a decision line a time.
+    const stamp = isRecord(metrics) ? metrics.Timestamp : undefined
+    const time = typeof stamp === 'number' ? stamp : Number.NEGATIVE_INFINITY
+    const named = [undefined, ...textsOf(policies, 'policy')]
+    if (!named.some((policy) => isWanted(this.#filters, { cluster, policy }, time))) return
+    this.registries.called.add(`${cluster} ${phase} ${uid} ${ms}`, textsOf(images, 'image'), ms)
+  }
+
+  #begin(key: string, event: PolicyEvent, time: number): CountedReview {
+    const review: CountedReview = {
+      policies: [],
+      outcome: 'admitted',
+      rows: [],
+      images: [],
+      time,
+      wouldDeny: false,
+    }
+    this.#reviews.set(key, review)
+    this.timeline.at(time).admitted++
+    countIn(this.total, review)
+    countIn(this.clusters.at(event.cluster, noCounts), review)
+    return review
+  }
+
+  #worsen(review: CountedReview, outcome: ReviewOutcome): void {
+    const worse = worseOf(review.outcome, outcome)
+    if (worse === review.outcome) return
+    for (const counts of [...review.rows, this.timeline.at(review.time)]) {
+      counts[review.outcome]--
+      counts[worse]++
+    }
+    review.outcome = worse
+  }
+
+  /** Counts an image once for a review, with the worst that any policy made of it. */
+  #countImage(image: string, outcome: ReviewOutcome, review: CountedReview): void {
+    // Images that pass must not use up the room of those that do not.
+    const room = outcome === 'admitted' ? MAX_TALLIED_NAMES / 2 : MAX_TALLIED_NAMES
+    const counts = this.images.at(shortImage(image), noCounts, room)
+    if (counts === undefined) return
+    const known = review.images.find((each) => each.counts === counts)
+    if (known === undefined) {
+      review.images.push({ counts, outcome })
+      counts[outcome]++
+      return
+    }
+    counts[known.outcome]--
+    known.outcome = worseOf(known.outcome, outcome)
+    counts[known.outcome]++
+  }
+
+  #audit({ policy = NO_POLICY }: PolicyEvent, review: CountedReview): void {
+    if (!review.wouldDeny) this.wouldDeny++
+    review.wouldDeny = true
+    const byPolicy = this.wouldDenyBy.at(policy, () => ({ reviews: 0 }))
+    if (byPolicy) byPolicy.reviews++
+  }
+}
+
+function countWorkload(
+  rows: Rows<FaultedWorkload>,
+  event: PolicyEvent,
+  atFault: readonly EventImage[],
+): void {
+  const { cluster, resource, policy = NO_POLICY, status, operation, action, mode } = event
+  // The Pods of one controller are one workload.
+  const name = resource.generateName ? `${resource.generateName}*` : resourceName(event)
+  const workload = [cluster, resource.namespace, resource.kind, name].filter(Boolean).join('/')
+  const latest = {
+    time: Date.parse(event.time),
+    last: { policy, status, operation, action, mode },
+    message: shown(withoutDigests(event.message ?? '')),
+    images: atFault.slice(0, FEW).map(({ image }) => ({
+      image: shortImage(image),
+      reasons: reasonsAbout(event, image).slice(0, FEW).map(shown),
+    })),
+    imageCount: atFault.length,
+  }
+  const row = rows.at(`${policy} ${workload}`, () => ({ workload, reviews: 0, ...latest }))
+  if (row === undefined) return
+  row.reviews++
+  if (latest.time > row.time) Object.assign(row, latest)
+}
+
+const NO_POLICY = '(before any policy)'
+
+/** Admitted only because of `Audit`, `Warn` or a cluster in audit mode. */
+function isAudited({ verdict, status, action }: PolicyEvent): boolean {
+  return verdict === 'allow' && (status === 'fail' || status === 'error') && action !== 'deny'
+}
+
+function countIn(counts: OutcomeCounts | undefined, review: CountedReview): void {
+  if (counts === undefined) return
+  counts[review.outcome]++
+  review.rows.push(counts)
+}
+
+/** An image by its tag, or else by the start of its digest. */
+function shortImage(image: string): string {
+  const at = image.indexOf('@')
+  if (at < 0) return image
+  const hasTag = image.lastIndexOf(':', at) > image.lastIndexOf('/', at)
+  return image.slice(0, hasTag ? at : at + '@sha256:'.length + 12)
+}
+
+function textsOf(list: unknown, member: string): string[] {
+  const values = Array.isArray(list) ? list.map((item) => isRecord(item) && item[member]) : []
+  return values.filter((value) => typeof value === 'string')
+}

@@ -1,0 +1,128 @@
+import { gunzipSync } from 'node:zlib'
+import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/events.ts'
+import { isRecord } from '#shared/policy/document/shape.ts'
+import type { PolicyEvent } from '#shared/reports/event.ts'
+import { isEvent } from './event-guard.ts'
+import { type LogFault, LogScanner } from './scanner.ts'
+import { isGzip, textOf } from './text-stream.ts'
+
+/** Takes what a log holds. */
+export interface LogSink {
+  event(event: PolicyEvent): void
+  /** A `decision` line, unchecked. */
+  decision(record: Readonly<Record<string, unknown>>): void
+  /** A place that may have held an event. It is told at most once for a line. */
+  fault(message: string, line: number | undefined): void
+}
+
+const FAULTS: Readonly<Record<LogFault | 'event' | 'batch' | 'nesting', string>> = {
+  cut: 'the record is cut, or is not valid JSON',
+  encoding: 'the line is not UTF-8; save the log as UTF-8 or UTF-16',
+  dev: 'the text of countersign dev has no events; run countersign dev -o json > dev.log',
+  event: 'a member of the event is missing or has the wrong type',
+  batch: `the compressed batch is cut, damaged or larger than ${REPORT_MAX_BATCH_BYTES} bytes`,
+  nesting: `the record is nested more than ${REPORT_MAX_NESTING} levels deep`,
+}
+
+/** Members in which log services and event envelopes nest a log line or an event. */
+const WRAPPERS = [
+  ...['message', '@message', 'log', 'MESSAGE', 'msg', 'data', 'detail', 'events', 'logs'],
+  // Logs Insights, subscriptions, and how Lambda, Kinesis and Firehose hand those on.
+  ...['results', 'logEvents', 'awslogs', 'Records', 'records', 'kinesis', 'Data'],
+]
+/** Base64 that starts as gzip or as a JSON object. */
+const PACKED = /^(?:H4sI|eyJ)[A-Za-z0-9+/]*=*$/
+
+/**
+ * Reads a log: the functions' own lines, events as delivered to a sink, or either inside what a log
+ * service writes. Other text is ignored. Throws what the stream throws.
+ */
+export async function readLog(bytes: AsyncIterable<Uint8Array>, sink: LogSink): Promise<void> {
+  const records = new Records(sink)
+  const scanner = new LogScanner({
+    value: (value, line) => records.take(value, 0, line),
+    fault: (fault, line) => records.fault(fault, line),
+  })
+  for await (const piece of textOf(bytes)) scanner.push(piece)
+  scanner.end()
+  records.end()
+}
+
+/** Takes the records of ours out of their envelopes. */
+class Records {
+  readonly #sink: LogSink
+  #faultyLine = 0
+  /** Rows that Logs Insights returned, and rows that it says matched. */
+  readonly #insights = { returned: 0, matched: 0 }
+  /** True if the last thing read is a page of CloudWatch Logs that names a next one. */
+  #lacksPage = false
+
+  constructor(sink: LogSink) {
+    this.#sink = sink
+  }
+
+  take(value: unknown, depth: number, line: number): void {
+    if (depth > REPORT_MAX_NESTING) this.fault('nesting', line)
+    else if (typeof value === 'string') this.#text(value, depth + 1, line)
+    else if (Array.isArray(value)) for (const item of value) this.take(item, depth + 1, line)
+    else if (isRecord(value)) this.#record(value, depth + 1, line)
+  }
+
+  fault(fault: keyof typeof FAULTS, line: number): void {
+    if (line !== this.#faultyLine) this.#sink.fault(FAULTS[fault], line)
+    this.#faultyLine = line
+  }
+
+  end(): void {
+    if (this.#lacksPage) {
+      const message =
+        'the log ends with a NextToken, so pages are missing; leave out --max-items, --limit and --no-paginate'
+      this.#sink.fault(message, undefined)
+    }
+    const { returned, matched } = this.#insights
+    if (returned === 0 || returned >= matched) return
+    const message = `Logs Insights returned ${returned} of ${matched} matching lines; raise the query's limit or shorten its time`
+    this.#sink.fault(message, undefined)
+  }
+
+  #record(record: Record<string, unknown>, depth: number, line: number): void {
+    if (record.event === 'policy') {
+      if (isEvent(record)) this.#sink.event(record)
+      else this.fault('event', line)
+    } else if (record.event === 'decision') {
+      this.#sink.decision(record)
+    } else if (record.field === '@message') {
+      this.#insights.returned++
+      this.take(record.value, depth, line)
+    } else if (typeof record.event !== 'string' || !('level' in record)) {
+      // Our own lines are never searched: their messages quote what the authors of Pods wrote.
+      const { recordsMatched } = isRecord(record.statistics) ? record.statistics : record
+      if (typeof recordsMatched === 'number') this.#insights.matched += recordsMatched
+      for (const name of WRAPPERS) if (name in record) this.take(record[name], depth, line)
+    }
+    const token = record.NextToken ?? record.nextToken
+    this.#lacksPage = Array.isArray(record.events) && typeof token === 'string'
+  }
+
+  #text(text: string, depth: number, line: number): void {
+    const plain = PACKED.test(text) ? unpacked(text) : text
+    if (plain === undefined) {
+      this.fault('batch', line)
+      return
+    }
+    new LogScanner({
+      value: (value) => this.take(value, depth, line),
+      fault: (fault) => this.fault(fault, line),
+    }).end(`${plain}\n`)
+  }
+}
+
+function unpacked(base64: string): string | undefined {
+  const bytes = Buffer.from(base64, 'base64')
+  if (!isGzip(bytes)) return bytes.toString()
+  try {
+    return gunzipSync(bytes, { maxOutputLength: REPORT_MAX_BATCH_BYTES }).toString()
+  } catch {
+    return undefined
+  }
+}

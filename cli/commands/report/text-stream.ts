@@ -1,0 +1,84 @@
+import { isUtf8 } from 'node:buffer'
+import { pipeline, Readable } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import { encodingOf } from '#cli/files/encoding.ts'
+
+/** Stands for bytes that are no text. It is a control character, so no JSON that has it parses. */
+export const NO_TEXT = '\u001a'
+
+/** Firehose may compress what CloudWatch has compressed already. */
+const GZIP_LAYERS = 2
+
+/**
+ * The text of a log in pieces, with `\n` for every kind of line end. Compression and encoding are
+ * told from the first bytes, because Firehose's objects and standard input have no telling name.
+ */
+export async function* textOf(
+  bytes: AsyncIterable<Uint8Array>,
+  layers = GZIP_LAYERS,
+): AsyncGenerator<string> {
+  const { start, whole } = await peeked(bytes)
+  if (isGzip(start) && layers > 0) {
+    // An error of either stream reaches the reader through the last one.
+    const unzipped = pipeline(Readable.from(whole), createGunzip(), () => undefined)
+    yield* textOf(unzipped, layers - 1)
+    return
+  }
+  // A file that was rotated under its writer starts with zeros, and is not UTF-16 for that.
+  const encoding = start[0] === 0 && start[1] === 0 ? 'utf-8' : encodingOf(start)
+  let endedInReturn = false
+  for await (const piece of encoding === 'utf-8' ? utf8Of(whole) : decoded(whole, encoding)) {
+    if (piece === '') continue
+    const rest: string = endedInReturn && piece.startsWith('\n') ? piece.slice(1) : piece
+    endedInReturn = piece.endsWith('\r')
+    yield rest.includes('\r') ? rest.replaceAll(/\r\n?/g, '\n') : rest
+  }
+}
+
+export function isGzip([first, second]: Uint8Array): boolean {
+  return first === 0x1f && second === 0x8b
+}
+
+/** At least the first two bytes of a stream, and all of it. */
+async function peeked(bytes: AsyncIterable<Uint8Array>) {
+  const iterator = bytes[Symbol.asyncIterator]()
+  let start = Buffer.alloc(0)
+  while (start.length < 2) {
+    const next = await iterator.next()
+    if (next.done) break
+    start = Buffer.concat([start, next.value])
+  }
+  async function* whole() {
+    yield start
+    yield* { [Symbol.asyncIterator]: () => iterator }
+  }
+  return { start, whole: whole() }
+}
+
+async function* decoded(bytes: AsyncIterable<Uint8Array>, encoding: string) {
+  const decoder = new TextDecoder(encoding)
+  for await (const chunk of bytes) yield decoder.decode(chunk, { stream: true })
+  yield decoder.decode().replaceAll('\uFFFD', NO_TEXT)
+}
+
+async function* utf8Of(bytes: AsyncIterable<Uint8Array>) {
+  let held = Buffer.alloc(0)
+  for await (const chunk of bytes) {
+    const joined = Buffer.concat([held, chunk])
+    const end = lastCharacterOf(joined)
+    held = joined.subarray(end)
+    yield marked(joined.subarray(0, end))
+  }
+  yield marked(held)
+}
+
+/** Where a last character of several bytes starts, which the next chunk may complete. */
+function lastCharacterOf(bytes: Uint8Array): number {
+  const index = bytes.subarray(-3).findLastIndex((byte) => byte >= 0xc0)
+  return index < 0 ? bytes.length : Math.max(0, bytes.length - 3) + index
+}
+
+function marked(bytes: Buffer): string {
+  const text = bytes.toString()
+  return isUtf8(bytes) ? text : text.replaceAll('\uFFFD', NO_TEXT)
+}

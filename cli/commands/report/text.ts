@@ -1,0 +1,40 @@
+import type { Io } from '#cli/common/io.ts'
+import { jsonText, printable } from '#shared/scan/reports/common/escape.ts'
+import { isFinding, type Result, resourceName, summaryOf } from './fold.ts'
+import { reasonsAbout } from './reasons.ts'
+
+/** Formats a resource as `prod/shop/Deployment/web`, followed by any subresource. */
+export function resourceText(result: Result): string {
+  const { namespace, kind, subresource } = result.resource
+  const parts = [result.cluster, namespace, kind, resourceName(result), subresource]
+  return parts.filter(Boolean).join('/')
+}
+
+/** Text output: a paragraph per failure, error or warning, then the totals. */
+export function* textLines(io: Io, results: readonly Result[]): Generator<string> {
+  const { bold, dim, red, yellow } = io.colors
+  for (const result of results) {
+    const { status, policy, action, message = '', images, time } = result
+    if (!isFinding(result)) continue
+    const paint = action === 'deny' ? red : yellow
+    yield `${paint(status.padEnd(5))} ${bold(printable(resourceText(result)))}  ${printable(policy)}  ${dim(`${action}, ${printable(time)}`)}\n`
+    if (message !== '') yield `      ${printable(message)}\n`
+    for (const { image, verifiedBy } of images) {
+      const by = verifiedBy.length > 0 ? `  verified by ${verifiedBy.join(', ')}` : ''
+      yield `      ${dim(printable(`${image}${by}`))}\n`
+      for (const reason of reasonsAbout(result, image)) yield `        ${printable(reason)}\n`
+    }
+  }
+  const summary = summaryOf(results)
+  const counts = Object.entries(summary).map(([status, count]) => `${count} ${status}`)
+  yield `${results.length} results: ${counts.join(', ')}\n`
+}
+
+/** JSON: the summary and every result as the event it comes from. */
+export function* jsonLines(results: readonly Result[]): Generator<string> {
+  yield `{"summary":${JSON.stringify(summaryOf(results))},"results":[`
+  for (const [at, result] of results.entries()) {
+    yield `${at === 0 ? '\n' : ',\n'}${jsonText(result)}`
+  }
+  yield '\n]}\n'
+}

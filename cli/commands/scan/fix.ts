@@ -1,0 +1,96 @@
+import { readFileSync, statSync } from 'node:fs'
+import { refuseInterrupted } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { count } from '#cli/common/output.ts'
+import { decodeText, encodeLike, encodingOf } from '#cli/files/encoding.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import type { InputFault } from '#shared/apiserver/source.ts'
+import { unifiedDiff } from '#shared/scan/fix/diff.ts'
+import { fixFiles } from '#shared/scan/fix/files.ts'
+import type { ScanInput } from '#shared/scan/input.ts'
+import type { ScanNotice, ScanReport } from '#shared/scan/report.ts'
+import type { GatheredInput, ScanDelivery, ScanJob } from './job.ts'
+import { diskPath, realPath } from './sources/paths.ts'
+
+type Change = Awaited<ReturnType<typeof fixFiles>>['changes'][number]
+
+const WRITE_BITS = 0o222
+
+/** Applies the fixes and returns the state after. A dry run returns the state before, and a diff. */
+export async function fixOnDisk(
+  { io, flags }: ScanJob,
+  input: GatheredInput,
+  scan: (input: ScanInput) => Promise<ScanReport>,
+): Promise<ScanDelivery> {
+  const piped = new Set(input.files.filter(({ isPiped }) => isPiped).map(({ name }) => name))
+  const { changes, left, leftBefore, before, after } = await fixFiles(
+    input,
+    scan,
+    (name) => !piped.has(name),
+  )
+  if (flags.dryRun) {
+    const { diff, notes } = diffOf(changes)
+    return {
+      ...noted(input, before, [...leftBefore, ...notes, summary('would fix', changes)]),
+      diff,
+    }
+  }
+  const { saved, faults } = await saveAll(io, changes)
+  const texts = new Map(saved.map((change) => [change.name, change.after]))
+  const files = input.files.map(({ name, text }) => ({ name, text: texts.get(name) ?? text }))
+  const fixed = { ...input, files, faults: [...(input.faults ?? []), ...faults] }
+  const report = faults.length === 0 ? after : await scan(fixed)
+  return noted(fixed, report, [...left, summary('fixed', saved)])
+}
+
+async function saveAll(io: Io, changes: readonly Change[]) {
+  const saved: Change[] = []
+  const faults: InputFault[] = []
+  for (const change of changes) {
+    refuseInterrupted(io.signal)
+    try {
+      await save(change)
+      saved.push(change)
+    } catch (thrown) {
+      faults.push({ message: `${change.name} was not fixed: ${fileReason(thrown)}` })
+    }
+  }
+  return { saved, faults }
+}
+
+async function save({ name, before, after }: Change): Promise<void> {
+  // Replacing a file takes only the right to write to its folder.
+  if ((statSync(name).mode & WRITE_BITS) === 0) throw new Error('it is read-only')
+  const bytes = readFileSync(name)
+  if (decodeText(bytes) !== before) throw new Error('it has changed since it was read')
+  await writeWhole([{ file: name, content: encodeLike(bytes, after) }])
+}
+
+/** git compares bytes, so the byte order mark is put back, and it follows no link. */
+function diffOf(changes: readonly Change[]) {
+  const diff: string[] = []
+  const notes: InputFault[] = []
+  for (const { name, before, after } of changes) {
+    const bytes = readFileSync(name)
+    const stored = (text: string) => encodeLike(bytes, text).toString()
+    if (encodingOf(bytes) === 'utf-8')
+      diff.push(unifiedDiff(diskPath(realPath(name)).name, stored(before), stored(after)))
+    else notes.push({ message: `${name} is left out of the diff, which cannot hold UTF-16` })
+  }
+  return { diff, notes }
+}
+
+function summary(verb: string, changes: readonly Change[]): InputFault {
+  const fixed = changes.reduce((sum, change) => sum + change.fixed, 0)
+  return { message: `${verb} ${count(fixed, 'field')} in ${count(changes.length, 'file')}` }
+}
+
+/** The input gets the notes too, so that a further scan of it keeps them. */
+function noted(input: ScanInput, report: ScanReport, notes: readonly InputFault[]): ScanDelivery {
+  const notices = notes.map((note): ScanNotice => ({ ...note, type: 'info' }))
+  return {
+    input: { ...input, notices: [...(input.notices ?? []), ...notices] },
+    report: { ...report, notices: [...report.notices, ...notices] },
+  }
+}

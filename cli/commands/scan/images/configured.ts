@@ -1,0 +1,95 @@
+import path from 'node:path'
+import { clusterNamed } from '#cli/common/deployment.ts'
+import type { Io } from '#cli/common/io.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { readPolicyFolder } from '#cli/config/policy-files.ts'
+import { resolveFrom } from '#cli/files/resolve.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
+import type { InputFault, InputObject } from '#shared/apiserver/source.ts'
+import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
+import { imageJudge } from '#shared/scan/images/judge.ts'
+import { bareConfig, granting } from '../../simulate/own/settings.ts'
+import type { OpenedImages, ScanImageOptions } from './types.ts'
+
+/** The image policies of a scan that has a config, registries or both. */
+export async function configuredImages(io: Io, options: ScanImageOptions): Promise<OpenedImages> {
+  const project = options.config === undefined ? undefined : await readOwnFiles(options.config)
+  const { config, policyOptions } = project ?? (await bareConfig(io.env))
+  const named = (project && options.cluster) ?? config.clusters[0]?.name ?? ''
+  const cluster = clusterNamed(config, named, options.config ?? '')
+  const outside =
+    options.images || options.registry !== undefined
+      ? await (await import('./services.ts')).openServices(io, options, config, cluster)
+      : undefined
+  const ownFiles = new Set(project?.files.map(({ name }) => name))
+  const mode = cluster.mode === 'audit' ? ', which is in audit mode' : ''
+  const origin = project
+    ? [`image policies are judged for cluster ${cluster.name} of ${options.config}${mode}`]
+    : []
+  // A recording never reaches a key service, so its address need not be known.
+  const load =
+    project || options.images ? policyOptions : { ...STAND_IN_SETTINGS, ...policyOptions }
+  return {
+    async images(documents, namespace = 'default') {
+      const own = documents.filter(({ locate }) => ownFiles.has(locate?.('kind').file ?? ''))
+      if (project === undefined && documents.every(isException)) return undefined
+      const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
+      const added = documents.filter((each) => !ownNames.has(nameIn(each, namespace)))
+      const judge = await imageJudge(documents, {
+        load: { ...load, defaultNamespace: namespace },
+        now: Date.now(),
+        cluster: granting(added, cluster, namespace),
+        services: outside?.forScan(),
+      })
+      return {
+        ...judge,
+        faults: [...judge.faults, ...absentPolicies(cluster, documents, namespace)],
+      }
+    },
+    policies: project?.files ?? [],
+    ...(cluster.kubernetes !== undefined && { kubernetes: cluster.kubernetes }),
+    paths: project?.paths ?? [],
+    notices: [...origin, ...(project?.notes ?? []), ...(outside?.notes ?? [])].map((message) => ({
+      type: 'info',
+      message,
+    })),
+    close: () => outside?.close(),
+  }
+}
+
+function nameIn(input: InputObject, namespace: string): string {
+  return `${input.object.kind} ${imagePolicyKey(input, namespace)}`
+}
+
+/** A misspelt name in the config would otherwise switch a policy off in silence. */
+function absentPolicies(
+  { name, policies = [] }: ClusterConfig,
+  documents: readonly InputObject[],
+  namespace: string,
+): InputFault[] {
+  const keys = new Set(
+    documents.filter((each) => !isException(each)).map((each) => imagePolicyKey(each, namespace)),
+  )
+  return policies
+    .filter((key) => !keys.has(key))
+    .map((key) => ({
+      message: `cluster ${name} of the config lists policy ${key}, which no file defines`,
+    }))
+}
+
+async function readOwnFiles(file: string) {
+  const { config, folder, policyOptions } = await readConfig(file)
+  const { files: read, notes } = await readPolicyFolder(resolveFrom(folder, config.policies))
+  const files = read.map(({ file: name, text }) => ({ name, text }))
+  const roots = (config.trust ?? []).map(({ trustedRoot }) => trustedRoot)
+  return {
+    config,
+    policyOptions,
+    files,
+    notes: notes.map(({ file: name, message }) => `${name} ${message}`),
+    paths: [file, ...[config.policies, ...roots].map((each) => resolveFrom(folder, each))].map(
+      (each) => path.resolve(each),
+    ),
+  }
+}

@@ -1,0 +1,86 @@
+import { Cache } from '#shared/cache.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { MAX_REMEMBERED_ANSWERS, MAX_REMEMBERED_BYTES } from '#shared/limits/scan-images.ts'
+import { repositoryOf } from '#shared/registry/session.ts'
+import type { CredentialNames, RegistrySession } from '#shared/registry/types.ts'
+import type { Verifier } from '#shared/signature/types.ts'
+
+type Answer<F extends (...args: never[]) => unknown> = Awaited<ReturnType<F>>
+
+/**
+ * Clients that ask each question once, failures included, so that all objects of a scan see the same
+ * registry. The engine alone shares no failure between requests, and a tag only for seconds.
+ */
+export function askingOnce({ registry, verifier }: Live): Live {
+  const descriptors = memo<Answer<RegistrySession['resolve']>['descriptor']>()
+  const manifests = memo<Answer<RegistrySession['manifest']>>((found) => found?.bytes.length ?? 0)
+  const blobs = memo<Answer<RegistrySession['blob']>>(({ length }) => length)
+  const referrers = memo<Answer<RegistrySession['referrers']>>()
+  const signatures = memo<Answer<Verifier['verifyImage']>>()
+  const attestations = memo<Answer<Verifier['verifyAttestation']>>((found) =>
+    found.status === 'verified' ? (found.payload.bytes?.length ?? 0) : 0,
+  )
+
+  const shared = (session: RegistrySession, login?: CredentialNames): RegistrySession => ({
+    async resolve(reference) {
+      const repository = repositoryOf(reference)
+      const descriptor = await descriptors(
+        [login, repository, reference.digest ?? reference.tag],
+        async () => (await session.resolve(reference)).descriptor,
+      )
+      // The next question is about the pinned image.
+      void descriptors([login, repository, descriptor.digest], async () => descriptor)
+      return { reference, repository, descriptor }
+    },
+    manifest: (...call) => manifests([login, call], () => session.manifest(...call)),
+    blob: (repository, blob, maxBytes) =>
+      blobs([login, repository, blob.digest, blob.size, maxBytes], () =>
+        session.blob(repository, blob, maxBytes),
+      ),
+    attestation: (repository, blob) =>
+      blobs([login, repository, blob.digest, blob.size], () =>
+        session.attestation(repository, blob),
+      ),
+    blobStart: (...call) => session.blobStart(...call),
+    maxAttestationBytes: session.maxAttestationBytes,
+    referrers: (...call) => referrers([login, call], () => session.referrers(...call)),
+    withCredentials: (names) => shared(session.withCredentials(names), names),
+    context: session.context,
+    get calls() {
+      return session.calls
+    },
+  })
+
+  return {
+    registry: { session: (...call) => shared(registry.session(...call)) },
+    verifier: {
+      ...verifier,
+      verifyImage: (image, attestor, context) =>
+        signatures(
+          [context.cluster, image.repository, image.descriptor.digest, attestor.hash],
+          () => verifier.verifyImage(image, attestor, context),
+        ),
+      verifyAttestation: (image, attestation, attestor, context) =>
+        attestations(
+          [context.cluster, image.repository, image.descriptor.digest, attestor.hash, attestation],
+          () => verifier.verifyAttestation(image, attestation, attestor, context),
+        ),
+    },
+  }
+}
+
+/** A large answer is shared only while it is on its way. */
+function memo<T>(bytesOf: (answer: T) => number = () => 0) {
+  const known = new Cache<Promise<T>>(MAX_REMEMBERED_ANSWERS)
+  return (question: readonly unknown[], ask: () => Promise<T>): Promise<T> => {
+    const key = JSON.stringify(question)
+    const answer =
+      known.get(key, 0) ??
+      ask().then((found) => {
+        if (bytesOf(found) > MAX_REMEMBERED_BYTES) known.delete(key)
+        return found
+      })
+    known.set(key, answer, Number.POSITIVE_INFINITY)
+    return answer
+  }
+}

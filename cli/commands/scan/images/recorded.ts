@@ -1,0 +1,34 @@
+import { stat } from 'node:fs/promises'
+import { badInput } from '#cli/common/faults.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { layoutFetch } from '../../test/layouts.ts'
+
+/** Where signatures are looked for. The recording of an unsigned image has nothing there. */
+const SIGNATURE_TAG = /\/manifests\/sha256-[^/]+$/
+
+/**
+ * Answers from the layouts in a folder, and from `network` for repositories that have none. An image
+ * that a layout lacks may well exist, so that is an outage and not a 404. Throws `CONFIG_INVALID`.
+ */
+export async function recordedFetch(folder: string, network?: FetchPort): Promise<FetchPort> {
+  const found = await stat(folder).catch(() => undefined)
+  if (!found?.isDirectory()) throw badInput(`--registry ${folder}: no such folder`)
+  const unrecorded = (url: string) => {
+    const { host, pathname } = new URL(url)
+    const what = `${host}${pathname.replace(/^\/v2/, '')}`
+    return new AdmissionError(
+      'REGISTRY_UNREACHABLE',
+      `${what} is not recorded in ${folder}: record it, or ask the registry instead`,
+    )
+  }
+  const noLayout = new Response()
+  const layouts = layoutFetch(folder, async () => noLayout)
+  return async (url, init) => {
+    const response = await layouts(url, init)
+    if (response === noLayout && network !== undefined) return network(url, init)
+    if (response === noLayout || (response.status === 404 && !SIGNATURE_TAG.test(url)))
+      throw unrecorded(url)
+    return response
+  }
+}

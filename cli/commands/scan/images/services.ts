@@ -1,0 +1,62 @@
+import type { Io } from '#cli/common/io.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { OBJECT_DEADLINE_MS } from '#shared/limits/scan-images.ts'
+import type { ImageServices } from '#shared/scan/images/types.ts'
+import type { Attestor, Verifier } from '#shared/signature/types.ts'
+import { localDeployment, localVariables } from '../../simulate/own/local.ts'
+import { projectClients } from '../../test/live.ts'
+import { askingOnce } from './once.ts'
+import { recordedFetch } from './recorded.ts'
+import type { ScanImageOptions } from './types.ts'
+
+interface OpenServices {
+  /** Each scan resolves its tags anew. */
+  forScan(): ImageServices
+  notes: readonly string[]
+  close(): void
+}
+
+/** The clients for `--images` and `--registry`. Throws `CONFIG_INVALID`. */
+export async function openServices(
+  io: Io,
+  options: ScanImageOptions,
+  config: Config,
+  cluster: ClusterConfig,
+): Promise<OpenServices> {
+  const offline = !options.images
+  const fetch =
+    options.registry === undefined
+      ? globalThis.fetch
+      : await recordedFetch(options.registry, offline ? undefined : globalThis.fetch)
+  // A scan needs no sealing key, no event sinks and no token for the cluster.
+  const local = await localDeployment({ config, policies: [], hash: '' }, cluster)
+  const env = { ...io.env, ...localVariables() }
+  const { live, http, notes } = await projectClients(
+    { fetch, env, offline, config: local.config, layouts: options.registry },
+    options.config !== undefined,
+  )
+  const verifier = offline ? withoutSoftFail(live.verifier) : live.verifier
+  const closed = new AbortController()
+  const deadline = () =>
+    AbortSignal.any([io.signal, closed.signal, AbortSignal.timeout(OBJECT_DEADLINE_MS)])
+  return {
+    forScan: () => ({ live: askingOnce({ ...live, verifier }), http, deadline }),
+    notes,
+    close: () => closed.abort(),
+  }
+}
+
+/** `softfail` forgives a revocation service that is down, but offline it was never asked. */
+function withoutSoftFail(verifier: Verifier): Verifier {
+  const strict = (attestor: Attestor): Attestor =>
+    attestor.kind === 'notary' && attestor.revocation === 'softfail'
+      ? { ...attestor, revocation: 'strict' }
+      : attestor
+  return {
+    ...verifier,
+    verifyImage: (image, attestor, context) =>
+      verifier.verifyImage(image, strict(attestor), context),
+    verifyAttestation: (image, attestation, attestor, context) =>
+      verifier.verifyAttestation(image, attestation, strict(attestor), context),
+  }
+}

@@ -1,0 +1,86 @@
+import path from 'node:path'
+import { MANIFEST_NAME, readInput } from '#cli/common/input.ts'
+import type { DiskWatch } from '#cli/common/watch.ts'
+import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import { minorOf } from '../webhooks/version.ts'
+import type { OpenedImages } from './images/types.ts'
+import type { GatheredInput, ScanJob } from './job.ts'
+import { libraryPaths } from './library/source.ts'
+import { IGNORE_FILE } from './sources/exclusions.ts'
+import { SourceGatherer } from './sources/gather.ts'
+import { diskPath, isStream, realPath, statIfThere } from './sources/paths.ts'
+
+/** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
+export async function readScanInput(
+  job: ScanJob,
+  project: OpenedImages,
+  watch: DiskWatch | undefined,
+): Promise<GatheredInput> {
+  const { io, paths, flags, settings } = job
+  const {
+    policies = [],
+    old = [],
+    library = [],
+    exclude = [],
+    baseline = [],
+    registry = [],
+  } = flags
+  const used = [project.paths, libraryPaths(library), registry].flat()
+  const reserved = used.concat(baseline)
+  // The shell may have redirected the report into the folder that is scanned.
+  const outputs = [...writtenBy(job), '/dev/stdout', '/dev/stderr']
+  const written = outputs.map((file) => path.basename(realPath(file)))
+  for (const each of reserved)
+    watch?.tree(each, (name) => MANIFEST_NAME.test(name) && !written.includes(name))
+  const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
+  const found = await gatherer.gather({ files: paths, policies, old })
+  const libraries = await librariesOf(job)
+  const read = [...Object.values(found), project.policies, libraries.files].flat()
+  await refuseOverwrites(job, [...paths, ...used, ...read.map(({ name }) => name)])
+  const { omissions } = gatherer
+  return {
+    ...settings,
+    files: found.files,
+    policies: [...project.policies, ...found.policies],
+    old: flags.old && found.old,
+    libraries: libraries.files,
+    baseline: await baselineOf(job),
+    isForBaseline: flags.writeBaseline !== undefined,
+    minor: settings.minor ?? minorOf(project.kubernetes),
+    faults: omissions.faults(),
+    notices: [
+      ...project.notices,
+      ...libraries.notices,
+      ...omissions.notices(flags.verbose === true),
+    ],
+  }
+}
+
+function writtenBy({ targets, flags }: ScanJob): string[] {
+  const files = targets.filed.map(({ file }) => file).concat(flags.writeBaseline ?? [])
+  return files.filter((file) => !isStream(statIfThere(file)))
+}
+
+async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promise<void> {
+  const { baseline, writeBaseline } = job.flags
+  const written = writtenBy(job)
+  // A file that is not there was not read, and looking at thousands of inputs takes time.
+  const atRisk = written.some(statIfThere) ? inputs : []
+  await refuseOverwrite(written, [...atRisk, IGNORE_FILE, '/dev/stdin'])
+  // Only a new baseline may replace the old one.
+  const reports = written.filter((file) => file !== writeBaseline)
+  if (baseline !== undefined) await refuseOverwrite(reports, [baseline])
+}
+
+async function librariesOf({ io, flags }: ScanJob) {
+  if (flags.library === undefined) return { files: [], notices: [] }
+  const { loadLibraries } = await import('./library/load.ts')
+  return loadLibraries(io, flags.library, flags)
+}
+
+async function baselineOf({ io, flags }: ScanJob): Promise<ScanFile | undefined> {
+  if (flags.baseline === undefined) return undefined
+  const { file, text } = await readInput(io, flags.baseline)
+  return { name: diskPath(file).name, text }
+}

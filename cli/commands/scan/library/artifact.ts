@@ -1,0 +1,112 @@
+import { readDockerLogins } from '#cli/common/docker-config.ts'
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import type { Bytes } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { parseReference } from '#shared/image/reference.ts'
+import type { ImageReference } from '#shared/image/types.ts'
+import {
+  LIBRARY_CALL_TIMEOUT_MS,
+  MAX_LIBRARY_BYTES,
+  MAX_LIBRARY_LAYERS,
+} from '#shared/limits/scan-library.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { parseJsonObject } from '#shared/registry/json-object.ts'
+import { descriptorsOf } from '#shared/registry/manifest.ts'
+import { repositoryOf } from '#shared/registry/session.ts'
+import type { Descriptor, RegistrySession } from '#shared/registry/types.ts'
+import { recordedFetch } from '../images/recorded.ts'
+import type { ScanImageOptions } from '../images/types.ts'
+import { cached } from './cache.ts'
+import { type LibraryContents, TOO_LARGE } from './contents.ts'
+import { unpackLayers } from './layers.ts'
+import { namesRegistry } from './source.ts'
+
+const LOOPBACK = /^(localhost|127\.0\.0\.1)(:\d+)?$/
+
+/** Downloads a library, and checks its manifest and layers against their digests. Throws AdmissionError. */
+export async function pullLibrary(
+  io: Io,
+  text: string,
+  { registry, images }: Pick<ScanImageOptions, 'registry' | 'images'>,
+): Promise<LibraryContents> {
+  if (!namesRegistry(text)) throw badInput('a reference starts with the host of its registry')
+  const reference = parseReference(text)
+  const { host } = repositoryOf(reference)
+  let notes: readonly string[] = []
+  const client = createRegistryClient({
+    fetch:
+      registry === undefined ? fetch : await recordedFetch(registry, images ? fetch : undefined),
+    now: Date.now,
+    async credentials(...asked) {
+      const logins = await readDockerLogins(io.env)
+      notes = logins.notes
+      return logins.credentials(...asked)
+    },
+    // The user named this host, unlike those of the images in a manifest.
+    allowedHosts: [host],
+    plainHttpHosts: LOOPBACK.test(host) ? [host] : [],
+    callTimeoutMs: LIBRARY_CALL_TIMEOUT_MS,
+  })
+  const done = new AbortController()
+  const session = client.session(AbortSignal.any([io.signal, done.signal]))
+  try {
+    // A recording has to be complete by itself, whatever one machine has cached.
+    return await pull(reference, session, registry === undefined ? io.env : {})
+  } catch (thrown) {
+    const isRefused = thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'
+    throw isRefused
+      ? badInput([thrown.message, `try docker login ${host}`, ...notes].join('; '))
+      : thrown
+  } finally {
+    done.abort()
+  }
+}
+
+async function pull(
+  reference: ImageReference,
+  session: RegistrySession,
+  env: Io['env'],
+): Promise<LibraryContents> {
+  const { digest, text } = reference
+  if (digest === undefined) throw await unpinned(reference, session)
+  const repository = repositoryOf(reference)
+  const manifest = await cached(env, digest, async () => {
+    const found = await session.manifest(repository, digest)
+    if (found === undefined) throw badInput('the registry has no such artifact')
+    return found.bytes
+  })
+  const layers = await Promise.all(
+    layersOf(manifest).map(async (descriptor) => ({
+      descriptor,
+      bytes: await cached(env, descriptor.digest, () =>
+        session.blob(repository, descriptor, MAX_LIBRARY_BYTES),
+      ),
+    })),
+  )
+  return unpackLayers(layers, `oci://${text.replace(/(@sha256:.{12}).+/, '$1')}`)
+}
+
+async function unpinned(
+  reference: ImageReference,
+  session: RegistrySession,
+): Promise<AdmissionError> {
+  const advice = await session.resolve(reference).then(
+    ({ descriptor }) => `use --library oci://${reference.text}@${descriptor.digest}`,
+    (thrown: Error) => `add @sha256:… (it could not be looked up: ${thrown.message})`,
+  )
+  return badInput(`a tag can move, so a library needs a digest: ${advice}`)
+}
+
+function layersOf(manifest: Bytes): readonly Descriptor[] {
+  const { layers } = parseJsonObject(manifest, 'the manifest')
+  if (!Array.isArray(layers)) throw badInput('this is an index: name one of its manifests')
+  if (layers.length > MAX_LIBRARY_LAYERS)
+    throw badInput(`a library has at most ${MAX_LIBRARY_LAYERS} layers`)
+  const descriptors = descriptorsOf({ manifests: layers })
+  if (descriptors.length < layers.length)
+    throw badInput('a layer lacks a media type, a size or a sha256 digest')
+  if (descriptors.reduce((sum, { size }) => sum + size, 0) > MAX_LIBRARY_BYTES)
+    throw badInput(TOO_LARGE)
+  return descriptors
+}

@@ -1,0 +1,51 @@
+import path from 'node:path'
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import type { ScanNotice } from '#shared/scan/report.ts'
+import type { ScanImageOptions } from '../images/types.ts'
+import { isToolFile } from '../sources/known.ts'
+import type { LibraryContents } from './contents.ts'
+import { localLibrary } from './local.ts'
+import { librarySource } from './source.ts'
+
+type Options = Pick<ScanImageOptions, 'registry' | 'images'>
+
+/** The files of every `--library`. Throws `CONFIG_INVALID` if one cannot be had as it was named. */
+export async function loadLibraries(
+  io: Io,
+  references: readonly string[],
+  options: Options,
+): Promise<{ files: ScanFile[]; notices: ScanNotice[] }> {
+  const libraries: ScanFile[][] = []
+  const notices: ScanNotice[] = []
+  for (const reference of new Set(references)) {
+    const { files: found, unread = [] } = await filesOf(io, reference, options).catch(
+      (thrown: unknown) => {
+        const reason = thrown instanceof AdmissionError ? thrown.message : fileReason(thrown)
+        throw badInput(`--library ${reference}: ${reason}`)
+      },
+    )
+    const files = found.filter(({ name, text }) => !isToolFile(path.basename(name), text))
+    if (files.every(({ text }) => text.trim() === ''))
+      throw badInput(`--library ${reference}: it holds no YAML or JSON`)
+    libraries.push(files)
+    const source = librarySource(reference)
+    if (source.kind === 'artifact' || source.digest !== undefined)
+      notices.push({ type: 'info', message: `library ${reference} matches its digest` })
+    if (unread.length > 0) {
+      const message = `library ${reference}: passed over ${unread.join(', ')} (not .yaml, .yml or .json, nor a tar archive with any)`
+      notices.push({ type: 'info', message })
+    }
+  }
+  return { files: libraries.flat(), notices }
+}
+
+async function filesOf(io: Io, reference: string, options: Options): Promise<LibraryContents> {
+  const source = librarySource(reference)
+  if (source.kind === 'path') return { files: await localLibrary(io, source.path, source.digest) }
+  const { pullLibrary } = await import('./artifact.ts')
+  return pullLibrary(io, source.reference, options)
+}

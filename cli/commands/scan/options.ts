@@ -1,0 +1,67 @@
+import { badInput } from '#cli/common/faults.ts'
+import { operationOf } from '#cli/common/flags.ts'
+import { contradictionIn } from '#shared/apiserver/input/flags.ts'
+import { userNamed } from '#shared/apiserver/input/user.ts'
+import type { ScanInput } from '#shared/scan/input.ts'
+import { minorOf } from '../webhooks/version.ts'
+
+/** The options of `scan`, as they were typed. */
+export interface ScanFlags {
+  exclude?: string[]
+  skipKind?: string[]
+  fix?: true
+  dryRun?: true
+  watch?: true
+
+  policies?: string[]
+  library?: string[]
+  only?: string[]
+  skip?: string[]
+  complete?: true
+  kubernetes?: string
+
+  images?: true
+  registry?: string
+  config?: string
+  cluster?: string
+  project: boolean
+
+  namespace?: string
+  user?: string
+  group?: string[]
+  operation?: string
+  old?: string[]
+  controllers: boolean
+
+  output?: string[]
+  outputFile?: string
+  strict?: true
+  failOnWarn?: true
+  baseline?: string
+  writeBaseline?: string
+  quiet?: true
+  verbose?: true
+}
+
+/** What the options say without reading a file. Throws `CONFIG_INVALID` if they make no sense. */
+export function scanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
+  const operation = operationOf(flags.operation, ['CREATE', 'UPDATE', 'DELETE'])
+  const contradiction = contradictionIn(flags, operation)
+  if (contradiction !== undefined) throw badInput(contradiction)
+  if (flags.dryRun && !flags.fix) throw badInput('--dry-run needs --fix')
+  // A made-up name could pass a check that the real one fails.
+  if (flags.group && !flags.user) throw badInput('--group needs --user')
+  return {
+    operation,
+    only: flags.only,
+    skip: flags.skip,
+    skipKinds: flags.skipKind,
+    user: flags.user ? userNamed(flags.user, flags.group) : undefined,
+    namespace: flags.namespace,
+    minor: minorOf(flags.kubernetes),
+    isComplete: flags.complete,
+    hasControllers: flags.controllers,
+    isStrict: flags.strict,
+    failsOnWarnings: flags.failOnWarn,
+  }
+}

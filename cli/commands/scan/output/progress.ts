@@ -1,0 +1,33 @@
+import { setImmediate } from 'node:timers/promises'
+import { refuseInterrupted } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { count } from '#cli/common/output.ts'
+import type { ScanPorts } from '#shared/scan/ports.ts'
+
+/** How often a busy scan lets signals in, milliseconds. */
+const TICK_MS = 100
+
+/** When progress is first shown, and then how often. A log keeps every line, so it gets few. */
+const PACE = {
+  terminal: { firstMs: 500, everyMs: TICK_MS },
+  log: { firstMs: 10_000, everyMs: 10_000 },
+}
+
+/** Tells on standard error how far a long scan is, and ends one that is interrupted. */
+export function progressOn(io: Io, total: number, isQuiet: boolean): ScanPorts['progress'] {
+  const { firstMs, everyMs } = io.status ? PACE.terminal : PACE.log
+  const show = io.status ?? ((line: string) => io.err(`${line}\n`))
+  let tickAt = Date.now() + TICK_MS
+  let showAt = Date.now() + firstMs
+  return ({ objects, files }) => {
+    refuseInterrupted(io.signal)
+    const now = Date.now()
+    if (now < tickAt) return undefined
+    tickAt = now + TICK_MS
+    if (now >= showAt && !isQuiet) {
+      showAt = now + everyMs
+      show(`scanning: ${count(objects, 'object')}, ${files} of ${count(total, 'file')}`)
+    }
+    return setImmediate()
+  }
+}

@@ -1,0 +1,157 @@
+import path from 'node:path'
+import type { Io } from '#cli/common/io.ts'
+import type { DiskWatch } from '#cli/common/watch.ts'
+import { isNoPolicyByName } from '#cli/config/left-out.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import { Exclusions, IGNORE_FILE } from './exclusions.ts'
+import { chartOf, hasManifests, isToolFile, KUSTOMIZATION } from './known.ts'
+import { PassedOver } from './omissions.ts'
+import { type DiskPath, diskPath, isWithin, realPath, statIfThere } from './paths.ts'
+import { SourceReader } from './reader.ts'
+import { precisionOf, rootOf, type SourceRoot } from './roots.ts'
+import { filesBelow } from './walk.ts'
+
+/** Of two roots that name a file equally well, the earlier role gets it. */
+const ROLES = ['files', 'policies', 'old'] as const
+type Role = (typeof ROLES)[number]
+
+export interface SourceFile extends ScanFile {
+  /** Otherwise its name is a path. */
+  isPiped?: true
+}
+
+interface Settings {
+  exclude: readonly string[]
+  /** Files and folders that another part of the scan reads. */
+  reserved: readonly string[]
+  outputs: readonly string[]
+  watch: DiskWatch | undefined
+}
+
+/** Turns the paths of the command line into texts. */
+export class SourceGatherer {
+  readonly omissions = new PassedOver()
+  readonly #reader: SourceReader
+  readonly #exclusions: Exclusions
+  readonly #reserved: string[]
+  readonly #outputs: Set<string>
+  readonly #watch: DiskWatch | undefined
+  /** By real path. */
+  readonly #claims = new Map<string, { role: Role; root: SourceRoot }>()
+
+  constructor(io: Io, { exclude, reserved, outputs, watch }: Settings) {
+    this.#reader = new SourceReader(io, this.omissions)
+    this.#exclusions = new Exclusions(exclude, (file) => watch?.file(file))
+    this.#reserved = reserved.map(realPath)
+    this.#outputs = new Set(outputs.map(realPath))
+    this.#watch = watch
+  }
+
+  /** A file goes to the path that names it most exactly, so `. -p policies` and `app -p .` both work. */
+  async gather(paths: Record<Role, readonly string[]>): Promise<Record<Role, SourceFile[]>> {
+    const parts: { role: Role; root: SourceRoot; found: SourceFile[] }[] = []
+    for (const role of ROLES) {
+      for (const typed of new Set(paths[role]))
+        parts.push({ role, root: await rootOf(typed), found: [] })
+    }
+    for (const part of parts.toSorted((a, b) => precisionOf(b.root) - precisionOf(a.root))) {
+      const { root, role } = part
+      part.found = root.type === 'stream' ? await this.#piped(root) : this.#stored(root, role)
+    }
+    const of = (role: Role) => parts.flatMap((part) => (part.role === role ? part.found : []))
+    return { files: of('files'), policies: of('policies'), old: of('old') }
+  }
+
+  async #piped(root: SourceRoot): Promise<SourceFile[]> {
+    const text = await this.#reader.stream(root)
+    return text === undefined || this.#isEmpty(root, text)
+      ? []
+      : [{ name: root.name, text, isPiped: true }]
+  }
+
+  #stored(root: SourceRoot, role: Role): SourceFile[] {
+    this.#watch?.file(root.absolute)
+    return this.#filesOf(root, role).flatMap((file) => {
+      if (!this.#claim(file, root, role) || this.#isTemplate(file)) return []
+      if (file.real !== file.absolute) this.#watch?.file(file.real)
+      const text = this.#reader.file(file)
+      if (text === undefined) return []
+      const isNeeded = root.type === 'file' && role !== 'files'
+      const isLeftOut = isNeeded ? this.#isEmpty(file, text) : this.#isOther(file, text, root)
+      return isLeftOut ? [] : [{ name: file.name, text }]
+    })
+  }
+
+  #filesOf(root: SourceRoot, role: Role): DiskPath[] {
+    // A folder that is excluded from being judged can still be given as policies.
+    const isExempt = role !== 'files' && this.#exclusions.has(root.absolute, root.type !== 'file')
+    let hasExcluded = false
+    const isExcluded = ({ absolute, name }: DiskPath, isFolder: boolean) => {
+      if (isExempt || !this.#exclusions.has(absolute, isFolder)) return false
+      this.omissions.pass('excluded', name)
+      hasExcluded ||= !isFolder || root.type === 'folder'
+      return true
+    }
+    if (root.type === 'file') return statIfThere(root.real) && isExcluded(root, false) ? [] : [root]
+    const files = filesBelow(root, {
+      omissions: this.omissions,
+      isMissed: (name) => role === 'policies' && !name.startsWith('.') && !isNoPolicyByName(name),
+      isExcluded,
+      onLink: ({ real }) => this.#watch?.file(real),
+      onFolder: ({ real }, wants) =>
+        this.#watch?.folder(
+          real,
+          (name) =>
+            name === IGNORE_FILE || (wants(name) && !this.#outputs.has(path.join(real, name))),
+        ),
+    })
+    const isTold = this.omissions.isUnreadable(root.name) || (hasExcluded && role === 'files')
+    if (files.length === 0 && !isTold) {
+      const lack = root.type === 'glob' ? 'matches no file' : 'has no .yaml, .yml or .json file'
+      this.omissions.fault(`${root.typed} ${lack}${hasExcluded ? ' that is not excluded' : ''}`)
+    }
+    return files
+  }
+
+  /** False for a file that is read elsewhere. */
+  #claim({ name, real }: DiskPath, root: SourceRoot, role: Role): boolean {
+    const earlier = this.#claims.get(real)
+    if (earlier?.role === role) return false
+    // `app --old app` applies what is already stored.
+    const isBoth = earlier && role === 'old' && precisionOf(earlier.root) === precisionOf(root)
+    const isFree = (!earlier || isBoth) && !this.#reserved.some((each) => isWithin(real, each))
+    if (isFree) this.#claims.set(real, { role, root })
+    else if (role === 'files') this.omissions.pass('used by the scan', name)
+    return isFree === true
+  }
+
+  #isTemplate({ absolute, real }: DiskPath): boolean {
+    const chart = chartOf(absolute) ?? chartOf(real)
+    if (chart === undefined) return false
+    const { name } = diskPath(chart)
+    this.omissions.fault(
+      `${name} is a Helm chart, whose templates are no manifests yet: run "helm template ${name} | countersign scan -", or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
+    )
+    return true
+  }
+
+  /** An output that holds manifests stays an input, and so is not overwritten. */
+  #isOther({ name, real }: DiskPath, text: string, root: SourceRoot): boolean {
+    // A hidden folder that the command line names is a folder like any other.
+    const telling = root.type === 'file' ? name : path.posix.basename(name)
+    if (this.#outputs.has(real) && !hasManifests(text))
+      this.omissions.pass('used by the scan', name)
+    else if (!isToolFile(telling, text)) return false
+    else if (KUSTOMIZATION.test(name))
+      this.omissions.pass('not built: pipe kustomize build for that', name)
+    else this.omissions.pass('not manifests', name)
+    return true
+  }
+
+  /** A helm or kubectl that failed prints nothing, and nothing must not pass. */
+  #isEmpty({ name }: DiskPath, text: string): boolean {
+    const isEmpty = !/\S/.test(text)
+    if (isEmpty) this.omissions.fault(`${name} is empty`)
+    return isEmpty
+  }
+}

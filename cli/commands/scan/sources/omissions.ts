@@ -1,0 +1,51 @@
+import { fileReason } from '#cli/files/file-reason.ts'
+import type { InputFault } from '#shared/apiserver/source.ts'
+import { MAX_NAMED_PATHS } from '#shared/limits/scan-command.ts'
+import type { ScanNotice } from '#shared/scan/report.ts'
+
+type Reason =
+  | 'excluded'
+  | 'hidden or installed'
+  | 'not manifests'
+  | 'not .yaml, .yml or .json'
+  | 'not built: pipe kustomize build for that'
+  | 'used by the scan'
+
+/** Everything that was met and is not scanned. */
+export class PassedOver {
+  readonly #faults = new Set<string>()
+  readonly #unreadable = new Set<string>()
+  readonly #passed = new Map<Reason, Set<string>>()
+
+  /** Notes what is left out on purpose. */
+  pass(reason: Reason, name: string): void {
+    this.#passed.set(reason, (this.#passed.get(reason) ?? new Set<string>()).add(name))
+  }
+
+  fault(message: string): void {
+    this.#faults.add(message)
+  }
+
+  isUnreadable(name: string): boolean {
+    return this.#unreadable.has(name)
+  }
+
+  unreadable(name: string, thrown: unknown): void {
+    this.#unreadable.add(name)
+    this.fault(`cannot read ${name}: ${fileReason(thrown)}`)
+  }
+
+  faults(): InputFault[] {
+    return [...this.#faults].map((message) => ({ message }))
+  }
+
+  /** One notice, or none. */
+  notices(isVerbose: boolean): ScanNotice[] {
+    const parts = [...this.#passed].map(([reason, names]) => {
+      const shown = [...names].slice(0, isVerbose ? undefined : MAX_NAMED_PATHS)
+      const more = names.size > shown.length ? ` and ${names.size - shown.length} more` : ''
+      return `${shown.join(', ')}${more} (${reason})`
+    })
+    return parts.length === 0 ? [] : [{ type: 'info', message: `passed over ${parts.join('; ')}` }]
+  }
+}

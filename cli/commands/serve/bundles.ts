@@ -1,0 +1,54 @@
+import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
+
+/** A worker asks for the server's newest policy bundle, and may offer one that it has verified. */
+export interface BundleQuestion {
+  kind: 'bundle'
+  offer: SharedBundle | undefined
+}
+
+/** The primary answers each question, in order. It sends a worker each policy bundle only once. */
+export interface BundleAnswer {
+  kind: 'bundle'
+  changed: SharedBundle | undefined
+}
+
+/** The primary's side: it keeps the newest policy bundle for as long as the server runs. */
+export class NewestBundle {
+  readonly #sent = new WeakMap<object, SharedBundle | undefined>()
+  #newest: SharedBundle | undefined
+
+  answer(worker: object, { offer }: BundleQuestion): BundleAnswer {
+    if (offer && (this.#newest === undefined || offer.sequence > this.#newest.sequence)) {
+      this.#newest = offer
+    }
+    const changed = this.#sent.get(worker) === this.#newest ? undefined : this.#newest
+    this.#sent.set(worker, this.#newest)
+    return { kind: 'bundle', changed }
+  }
+}
+
+/**
+ * A worker's side. It asks before every review, because a notice from the primary could still be on
+ * its way when a review arrives that was sent after a sibling had switched.
+ */
+export class PrimaryBundles implements ServerBundles {
+  readonly #ask: (question: BundleQuestion) => void
+  readonly #waiting: ((newest: SharedBundle | undefined) => void)[] = []
+  #newest: SharedBundle | undefined
+
+  constructor(ask: (question: BundleQuestion) => void) {
+    this.#ask = ask
+  }
+
+  newest(offer?: SharedBundle): Promise<SharedBundle | undefined> {
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve)
+      this.#ask({ kind: 'bundle', offer })
+    })
+  }
+
+  receive({ changed }: BundleAnswer): void {
+    this.#newest = changed ?? this.#newest
+    this.#waiting.shift()?.(this.#newest)
+  }
+}

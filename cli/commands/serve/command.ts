@@ -1,0 +1,54 @@
+import { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import type { Cli } from '#cli/common/io.ts'
+import {
+  DEFAULT_SHUTDOWN_DELAY_SECONDS,
+  DEFAULT_SHUTDOWN_TIMEOUT_SECONDS,
+} from '#shared/limits/server.ts'
+import type { ServeOptions } from './settings.ts'
+
+/** `countersign serve`: the functions as a server for production. */
+export function serveCommand(cli: Cli): Command {
+  return new Command('serve')
+    .description('Run the webhooks as a server, for production.')
+    .addOption(configOption('required'))
+    .option('--tls-cert <file>', 'PEM certificate, followed by its intermediates')
+    .option('--tls-key <file>', 'its PEM private key')
+    .option('--client-ca <file>', 'PEM CAs of client certificates, for clusters with mtls')
+    .option('--plain-http', 'speak no TLS, behind a proxy that does')
+    .option(
+      '--host <address>',
+      'address to listen on (default: every interface; 127.0.0.1 with --plain-http)',
+    )
+    .option('--port <number>', 'port to listen on', '8443')
+    .option('--workers <number>', 'processes that answer reviews, or auto for one per core', '1')
+    .option('--metrics-port <number>', 'serve /metrics for Prometheus there, over plain HTTP')
+    .option('--metrics-host <address>', 'address for the metrics (default: as --host)')
+    .option(
+      '--shutdown-delay <seconds>',
+      'after SIGTERM, go on answering this long while /readyz fails',
+      String(DEFAULT_SHUTDOWN_DELAY_SECONDS),
+    )
+    .option(
+      '--shutdown-timeout <seconds>',
+      'then wait at most this long for reviews and events',
+      String(DEFAULT_SHUTDOWN_TIMEOUT_SECONDS),
+    )
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('serve', async (options: ServeOptions) =>
+        (await import('./run.ts')).serve(cli.io, options),
+      ),
+    )
+}
+
+const HELP = `
+Secrets come from the variables that the config names. The TLS files are read again when they
+change; the config and its policies only at the start. The log is JSON lines on standard output.
+
+Examples:
+  $ countersign serve --config countersign.yaml --tls-cert tls.crt --tls-key tls.key
+  $ countersign serve --tls-cert tls.crt --tls-key tls.key --workers auto --metrics-port 9464
+
+Exit codes: 0 stopped in good order, 1 work was cut off, 2 did not start.
+`

@@ -1,0 +1,49 @@
+import type { Io } from '#cli/common/io.ts'
+import { jsonLog } from '#functions/door/log.ts'
+import { MAX_LOG_BACKLOG_CHARS } from '#shared/limits/server.ts'
+import type { LogPort } from '#shared/ports.ts'
+
+/**
+ * JSON lines on standard output, written once per turn of the event loop: after the answers, and
+ * with one system call for all of them. A reader that stalls costs lines, not memory.
+ */
+export class ServerLog {
+  readonly #io: Pick<Io, 'out' | 'drained'>
+  #waiting = ''
+  #dropped = 0
+  #isBusy = false
+
+  constructor(io: Pick<Io, 'out' | 'drained'>) {
+    this.#io = io
+  }
+
+  readonly log: LogPort = jsonLog((line) => this.write(`${line}\n`))
+
+  /** Takes whole lines. */
+  write(lines: string): void {
+    if (this.#waiting.length < MAX_LOG_BACKLOG_CHARS) this.#waiting += lines
+    else this.#dropped += lines.split('\n').length - 1
+    if (this.#isBusy) return
+    this.#isBusy = true
+    setImmediate(() => void this.#send())
+  }
+
+  /** Hands over what waits, whether or not the reader keeps up. */
+  flush(): void {
+    const dropped = this.#dropped
+    const notice =
+      dropped > 0 ? `${JSON.stringify({ level: 'warn', event: 'log', dropped })}\n` : ''
+    const text = this.#waiting + notice
+    this.#waiting = ''
+    this.#dropped = 0
+    if (text !== '') this.#io.out(text)
+  }
+
+  async #send(): Promise<void> {
+    while (this.#waiting !== '') {
+      this.flush()
+      await this.#io.drained()
+    }
+    this.#isBusy = false
+  }
+}

@@ -1,0 +1,214 @@
+import cluster, { type Worker } from 'node:cluster'
+import { badInput } from '#cli/common/faults.ts'
+import { explainListening } from '#cli/common/listen.ts'
+import { formatDeployment } from '#functions/deployment/deployment.ts'
+import type { ServerTls } from '#functions/runtimes/node.ts'
+import {
+  MAX_WORKER_RESTART_MS,
+  WORKER_HEALTHY_MS,
+  WORKER_KILL_MS,
+  WORKER_METRICS_MS,
+  WORKER_RESTART_MS,
+} from '#shared/limits/server.ts'
+import { NewestBundle } from './bundles.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { merged, type Samples, series, withoutGauges } from './exposition.ts'
+import type { Answering, InstancePlan } from './instance.ts'
+import type { ServerLog } from './log.ts'
+import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
+import { type FromWorker, type ToWorker, WORKER_VARIABLE } from './worker.ts'
+
+/** Answers reviews in several processes on one port. Throws `CONFIG_INVALID` if one does not start. */
+export async function startPool(
+  plan: InstancePlan,
+  output: ServerLog,
+  config: string,
+): Promise<Answering> {
+  const pool = new Pool(plan, output)
+  await pool.start(config)
+  return pool
+}
+
+/** A worker, as the primary knows it. */
+interface Member {
+  worker: Worker
+  /** False until it listens to messages; earlier ones would be lost. */
+  hears: boolean
+  /** Its last report. */
+  samples: Samples
+  /** Called with its next report. */
+  onSamples: Set<() => void>
+  /** Whether it ended in good order. */
+  ended: Promise<boolean>
+}
+
+class Pool implements Answering {
+  port = 0
+  readonly #deployment: string
+  readonly #settings: ServeSettings
+  readonly #output: ServerLog
+  readonly #members = new Set<Member>()
+  readonly #restarts = new Set<NodeJS.Timeout>()
+  readonly #bundle = new NewestBundle()
+  readonly #dispatcher = new Dispatcher<Member>((member, socket) => {
+    const message: ToWorker = { kind: 'connection' }
+    // If the worker has just died, its end closes the connection.
+    member.worker.send(message, socket, { keepOpen: true }, () => undefined)
+    tell(member, { kind: 'confirm' })
+  })
+  #tls: ServerTls | undefined
+  #ofEnded: Samples = { [series('worker_exits_total')]: 0, [series('workers')]: 0 }
+  #state: 'starting' | 'running' | 'stopping' = 'starting'
+
+  constructor({ deployment, settings, tls }: InstancePlan, output: ServerLog) {
+    this.#deployment = formatDeployment(deployment)
+    this.#settings = settings
+    this.#tls = tls
+    this.#output = output
+  }
+
+  async start(config: string): Promise<void> {
+    // A worker gets all it needs by message. Naming the config keeps it from looking for one, which
+    // would fail once the file has moved.
+    const args = ['serve', `--config=${config}`]
+    // Long lines that several processes write to one pipe get mixed, so all pass through this one.
+    cluster.setupPrimary({ args, stdio: ['ignore', 'pipe', 'inherit', 'ipc'] })
+    try {
+      await Promise.all(Array.from({ length: this.#settings.workers }, () => this.#fork(0)))
+      const { port, host } = this.#settings
+      this.port = await explainListening(
+        this.#dispatcher.listen(port, host),
+        { port, host },
+        ADDRESS_FLAGS,
+      )
+      this.#state = 'running'
+    } catch (thrown) {
+      this.#state = 'stopping'
+      this.#kill()
+      throw thrown
+    }
+  }
+
+  useTls(tls: ServerTls): void {
+    this.#tls = tls
+    for (const member of this.#members) tell(member, { kind: 'tls', tls })
+  }
+
+  async samples(): Promise<Samples> {
+    await Promise.all([...this.#members].filter(({ hears }) => hears).map(askForSamples))
+    return merged([this.#ofEnded, ...[...this.#members].map(({ samples }) => samples)])
+  }
+
+  async stop(): Promise<boolean> {
+    this.#state = 'stopping'
+    for (const timer of this.#restarts) clearTimeout(timer)
+    for (const member of this.#members) tell(member, { kind: 'stop' })
+    const { shutdownDelayMs, shutdownTimeoutMs } = this.#settings
+    const closing = setTimeout(() => this.#dispatcher.close(), shutdownDelayMs)
+    const late = setTimeout(
+      () => this.#kill(),
+      shutdownDelayMs + shutdownTimeoutMs + WORKER_KILL_MS,
+    )
+    const ends = await Promise.all([...this.#members].map(({ ended }) => ended))
+    clearTimeout(late)
+    clearTimeout(closing)
+    this.#dispatcher.close()
+    return ends.every(Boolean)
+  }
+
+  #kill(): void {
+    for (const timer of this.#restarts) clearTimeout(timer)
+    for (const { worker } of this.#members) worker.process.kill('SIGKILL')
+  }
+
+  /** Resolves once the worker is ready. `failures` counts its short-lived predecessors. */
+  #fork(failures: number): Promise<void> {
+    const born = performance.now()
+    const worker = cluster.fork({ [WORKER_VARIABLE]: '1' })
+    const ended = new Promise<boolean>((resolve) =>
+      worker.process.once('close', (code) => resolve(code === 0)),
+    )
+    const member: Member = { worker, hears: false, samples: {}, onSamples: new Set(), ended }
+    this.#members.add(member)
+    this.#passLines(worker)
+    let reason: string | undefined
+    // A failed spawn or message is followed by `close`.
+    worker.on('error', (error) => {
+      reason ??= error.message
+    })
+    return new Promise((resolve, reject) => {
+      worker.on('message', (message: FromWorker) => {
+        if (message.kind === 'waiting') this.#begin(member)
+        else if (message.kind === 'bundle') tell(member, this.#bundle.answer(member, message))
+        else if (message.kind === 'failed') reason = message.message
+        else if (message.kind === 'confirm') this.#dispatcher.confirm(member, message.isRefused)
+        else if (message.kind === 'ready') {
+          this.#dispatcher.add(member)
+          resolve()
+        } else {
+          member.samples = message.samples
+          for (const notify of member.onSamples) notify()
+        }
+      })
+      worker.process.once('close', (code, signal) => {
+        const why = reason ?? `a worker ended with ${signal ?? `exit code ${code}`}`
+        reject(badInput(why))
+        this.#replace(member, why, performance.now() - born < WORKER_HEALTHY_MS ? failures : 0)
+      })
+    })
+  }
+
+  #begin(member: Member): void {
+    member.hears = true
+    const plan = { deployment: this.#deployment, settings: this.#settings, tls: this.#tls }
+    tell(member, this.#state === 'stopping' ? { kind: 'stop' } : { kind: 'start', ...plan })
+  }
+
+  #replace(member: Member, reason: string, failures: number): void {
+    const isStopping = this.#state === 'stopping'
+    this.#members.delete(member)
+    this.#dispatcher.remove(member)
+    const exits = { [series('worker_exits_total')]: isStopping ? 0 : 1 }
+    this.#ofEnded = merged([this.#ofEnded, withoutGauges(member.samples), exits])
+    if (isStopping) return
+    const restartMs = Math.min(WORKER_RESTART_MS * 2 ** failures, MAX_WORKER_RESTART_MS)
+    const { pid } = member.worker.process
+    if (this.#state === 'running') {
+      this.#output.log({ level: 'error', event: 'worker', pid, reason, restartMs })
+    }
+    const timer = setTimeout(() => {
+      this.#restarts.delete(timer)
+      // Its end is logged and followed up like this one.
+      this.#fork(failures + 1).catch(() => undefined)
+    }, restartMs)
+    this.#restarts.add(timer)
+  }
+
+  /** Half a line of a worker that is killed is left out. */
+  #passLines({ process: { stdout } }: Worker): void {
+    let rest = ''
+    stdout?.setEncoding('utf8').on('data', (text: string) => {
+      const end = text.lastIndexOf('\n') + 1
+      if (end > 0) this.#output.write(rest + text.slice(0, end))
+      rest = end > 0 ? text.slice(end) : rest + text
+    })
+  }
+}
+
+function tell({ worker, hears }: Member, message: ToWorker): void {
+  // A worker that has just died cannot be told, and need not be.
+  if (hears) worker.send(message, () => undefined)
+}
+
+function askForSamples(member: Member): Promise<void> {
+  return new Promise((resolve) => {
+    const done = () => {
+      clearTimeout(late)
+      member.onSamples.delete(done)
+      resolve()
+    }
+    const late = setTimeout(done, WORKER_METRICS_MS)
+    member.onSamples.add(done)
+    tell(member, { kind: 'samples' })
+  })
+}

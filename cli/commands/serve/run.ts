@@ -1,0 +1,134 @@
+import { once } from 'node:events'
+import { readDeployment } from '#cli/common/deployment.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { listen } from '#cli/common/listen.ts'
+import { packageVersion } from '#cli/common/package.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { type App, textReply } from '#functions/door/exchange.ts'
+import type { NodeServer } from '#functions/runtimes/node.ts'
+import type { Fault } from '#shared/errors.ts'
+import { WORKER_KILL_MS } from '#shared/limits/server.ts'
+import { policyKeys } from '#shared/policy/types.ts'
+import type { LogPort } from '#shared/ports.ts'
+import { exposition, type Samples, series } from './exposition.ts'
+import { type Answering, startInstance } from './instance.ts'
+import { ServerLog } from './log.ts'
+import { startPool } from './pool.ts'
+import { refuseUnfit } from './preflight.ts'
+import { type ServeOptions, type ServeSettings, settingsOf } from './settings.ts'
+import { followTls, readTls } from './tls.ts'
+import { isWorker, work } from './worker.ts'
+
+/** Serves until `io.signal` fires. Throws what keeps it from starting. */
+export async function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
+  // A server whose log nobody reads any more has failed, and should be restarted.
+  io.presetExitCode(1)
+  const code = isWorker(io) ? await work(io) : await lead(io, options)
+  // Calls that were cut off would keep the process alive until their own timeouts.
+  if (code !== 0) setTimeout(() => process.exit(code), WORKER_KILL_MS / 2).unref()
+  return code
+}
+
+/** The first process: it reads the files and serves the metrics. With one worker it is that, too. */
+async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
+  const settings = settingsOf(options)
+  const { tlsFiles } = settings
+  const { deployment, warnings } = await readDeployment(options.config)
+  refuseUnfit(deployment.config, io.env, tlsFiles)
+  const tls = tlsFiles && (await readTls(tlsFiles))
+  const output = new ServerLog(io)
+  const { log } = output
+  const about = { version: packageVersion(), deployment: deployment.hash.slice(0, 12) }
+  const own: Samples = { [series('info', about)]: 1 }
+  let answering: Answering | undefined
+  const metrics = await serveMetrics(settings, async () => ({
+    ...(await answering?.samples()),
+    ...own,
+  }))
+  const flush = () => output.flush()
+  process.once('exit', flush)
+  const over = new AbortController()
+  try {
+    logNotes(log, warnings, deployment.config, settings)
+    const plan = { deployment, settings, tls: tls?.pem }
+    answering = await (settings.workers > 1
+      ? startPool(plan, output, options.config)
+      : startInstance(plan, io.env, log))
+    if (tlsFiles && tls) {
+      const expiry = series('tls_certificate_expiry_timestamp_seconds')
+      own[expiry] = Date.parse(tls.certificate.notAfter) / 1000
+      void followTls(tlsFiles, tls, {
+        signal: over.signal,
+        log: countingReloads(own, log),
+        use: ({ pem, certificate }) => {
+          answering?.useTls(pem)
+          own[expiry] = Date.parse(certificate.notAfter) / 1000
+        },
+      })
+    }
+    log({
+      level: 'info',
+      event: 'listening',
+      host: settings.host,
+      port: answering.port,
+      metricsPort: metrics?.port,
+      workers: settings.workers,
+      ...about,
+      policies: policyKeys(deployment.policies),
+      certificate: tls?.certificate,
+    })
+    if (!io.signal.aborted) await once(io.signal, 'abort')
+    const stopped = answering.stop()
+    log({ level: 'info', event: 'stopping' })
+    const isWhole = await stopped
+    log({ level: isWhole ? 'info' : 'error', event: 'stopped' })
+    return isWhole ? 0 : 1
+  } finally {
+    over.abort()
+    metrics?.hangUp()
+    await metrics?.close()
+    process.off('exit', flush)
+    flush()
+  }
+}
+
+function logNotes(
+  log: LogPort,
+  warnings: readonly Fault[],
+  { clusters }: Config,
+  { tlsFiles }: ServeSettings,
+): void {
+  for (const note of warnings) log({ level: 'warn', event: 'note', ...note })
+  if (tlsFiles?.clientCa === undefined) return
+  for (const [at, { name, mtls }] of clusters.entries()) {
+    if (mtls !== undefined) continue
+    const message = `${name} has no mtls, so it needs no client certificate despite --client-ca`
+    log({ level: 'warn', event: 'note', path: `clusters[${at}]`, message })
+  }
+}
+
+function countingReloads(samples: Samples, log: LogPort): LogPort {
+  const keyOf = (outcome: unknown) => series('tls_reloads_total', { outcome })
+  for (const outcome of ['swapped', 'refused']) samples[keyOf(outcome)] = 0
+  return (record) => {
+    const key = keyOf(record.outcome)
+    samples[key] = (samples[key] ?? 0) + 1
+    log(record)
+  }
+}
+
+const EXPOSITION = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }
+
+async function serveMetrics(
+  { metrics }: ServeSettings,
+  samples: () => Promise<Samples>,
+): Promise<NodeServer | undefined> {
+  if (metrics === undefined) return undefined
+  const app: App = {
+    answer: async ({ url }) =>
+      new URL(url).pathname === '/metrics'
+        ? { status: 200, headers: EXPOSITION, body: exposition(await samples()) }
+        : textReply(404, 'see /metrics\n'),
+  }
+  return listen({ app, ...metrics }, { host: '--metrics-host or --host', port: '--metrics-port' })
+}

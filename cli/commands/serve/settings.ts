@@ -1,0 +1,78 @@
+import { availableParallelism } from 'node:os'
+import { badInput } from '#cli/common/faults.ts'
+import { hostOf, portOf, wholeNumber } from '#cli/common/listen.ts'
+import { MAX_SHUTDOWN_SECONDS, MAX_WORKERS } from '#shared/limits/server.ts'
+import type { TlsFiles } from './tls.ts'
+
+/** The options of `serve`, as they were typed. */
+export interface ServeOptions {
+  config: string
+  tlsCert?: string
+  tlsKey?: string
+  clientCa?: string
+  plainHttp?: true
+  host?: string
+  port: string
+  workers: string
+  metricsPort?: string
+  metricsHost?: string
+  shutdownDelay: string
+  shutdownTimeout: string
+}
+
+/** The same, checked. */
+export interface ServeSettings {
+  /** Undefined for plain HTTP. */
+  tlsFiles: TlsFiles | undefined
+  host: string | undefined
+  port: number
+  workers: number
+  metrics: { host: string | undefined; port: number } | undefined
+  shutdownDelayMs: number
+  shutdownTimeoutMs: number
+}
+
+/** The options that choose where reviews are answered. */
+export const ADDRESS_FLAGS = { host: '--host', port: '--port' }
+
+/** Throws `CONFIG_INVALID`. */
+export function settingsOf(options: ServeOptions): ServeSettings {
+  const { workers, metricsPort, metricsHost } = options
+  // Tokens are in the URL, so they cross a network in the clear only if somebody says so.
+  const host = hostOf('--host', options.host) ?? (options.plainHttp && '127.0.0.1')
+  if (metricsHost !== undefined && metricsPort === undefined) {
+    throw badInput('--metrics-host needs --metrics-port')
+  }
+  const ms = (flag: string, text: string, least: number) =>
+    wholeNumber(flag, text, least, MAX_SHUTDOWN_SECONDS) * 1000
+  return {
+    tlsFiles: tlsFilesOf(options),
+    host,
+    port: portOf('--port', options.port),
+    workers:
+      workers === 'auto'
+        ? Math.min(availableParallelism(), MAX_WORKERS)
+        : wholeNumber('--workers', workers, 1, MAX_WORKERS),
+    metrics:
+      metricsPort === undefined
+        ? undefined
+        : {
+            host: hostOf('--metrics-host', metricsHost) ?? host,
+            port: portOf('--metrics-port', metricsPort),
+          },
+    shutdownDelayMs: ms('--shutdown-delay', options.shutdownDelay, 0),
+    shutdownTimeoutMs: ms('--shutdown-timeout', options.shutdownTimeout, 1),
+  }
+}
+
+function tlsFilesOf(options: ServeOptions): TlsFiles | undefined {
+  const { tlsCert: cert, tlsKey: key, clientCa, plainHttp } = options
+  if (plainHttp) {
+    if ((cert ?? key ?? clientCa) === undefined) return undefined
+    throw badInput('--plain-http cannot be used with --tls-cert, --tls-key or --client-ca')
+  }
+  if (cert !== undefined && key !== undefined) return { cert, key, clientCa }
+  throw badInput(
+    'API servers call webhooks over TLS only: give --tls-cert and --tls-key, or --plain-http behind a proxy that ends TLS',
+  )
+}

@@ -1,0 +1,133 @@
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { setTimeout } from 'node:timers/promises'
+import { createSecureContext } from 'node:tls'
+import { badInput } from '#cli/common/faults.ts'
+import { knownFileReason } from '#cli/files/file-reason.ts'
+import type { ServerTls } from '#functions/runtimes/node.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { TLS_POLL_MS } from '#shared/limits/server.ts'
+import type { LogPort } from '#shared/ports.ts'
+
+/** Paths. */
+export interface TlsFiles {
+  cert: string
+  key: string
+  clientCa: string | undefined
+}
+
+/** The files' contents, found fit to serve with. */
+export interface CheckedTls {
+  pem: ServerTls
+  /** What the log says of the server's certificate. */
+  certificate: { subject: string; names: string | undefined; serial: string; notAfter: string }
+}
+
+/** Throws `CONFIG_INVALID`, naming the option and what is wrong with its file. */
+export async function readTls(files: TlsFiles): Promise<CheckedTls> {
+  return checked(files, await contentsOf(files))
+}
+
+/**
+ * Calls `use` whenever the files hold something new and good, until the signal fires. It reads them
+ * by their paths at intervals: watching misses swapped symlinks and network file systems.
+ */
+export async function followTls(
+  files: TlsFiles,
+  first: CheckedTls,
+  { use, log, signal }: { use: (tls: CheckedTls) => void; log: LogPort; signal: AbortSignal },
+): Promise<void> {
+  let inUse = JSON.stringify(first.pem)
+  let before = inUse
+  let told: string | undefined
+  while (await setTimeout(TLS_POLL_MS, true, { signal }).catch(() => false)) {
+    try {
+      const pem = await contentsOf(files)
+      const now = JSON.stringify(pem)
+      // A chain that is being written can end after any of its certificates and look whole.
+      const isSettled = now === before
+      before = now
+      if (!isSettled) continue
+      if (now !== inUse) {
+        const tls = checked(files, pem)
+        use(tls)
+        inUse = now
+        log({ level: 'info', event: 'tls', outcome: 'swapped', certificate: tls.certificate })
+      }
+      told = undefined
+    } catch (thrown) {
+      const { code, message } = toAdmissionError(thrown, 'reading the TLS files')
+      if (message !== told) {
+        log({ level: 'error', event: 'tls', outcome: 'refused', error: { code, message } })
+      }
+      told = message
+    }
+  }
+}
+
+async function contentsOf({ cert, key, clientCa }: TlsFiles): Promise<ServerTls> {
+  const read = (flag: string, file: string) =>
+    readFile(file, 'utf8').catch((thrown: unknown) => {
+      throw badInput(`${flag} ${file}: ${knownFileReason(thrown) ?? 'cannot be read'}`)
+    })
+  return {
+    cert: await read('--tls-cert', cert),
+    key: await read('--tls-key', key),
+    ...(clientCa !== undefined && { clientCa: await read('--client-ca', clientCa) }),
+  }
+}
+
+function checked(files: TlsFiles, pem: ServerTls): CheckedTls {
+  const where = `--tls-cert ${files.cert}`
+  const leaf = firstCertificate(where, pem.cert)
+  if (!leaf.checkPrivateKey(privateKey(`--tls-key ${files.key}`, pem.key))) {
+    throw badInput(
+      `--tls-key ${files.key}: not the key of the first certificate in ${files.cert}; the server's own comes before its intermediates`,
+    )
+  }
+  if (pem.clientCa !== undefined) firstCertificate(`--client-ca ${files.clientCa}`, pem.clientCa)
+  const notBefore = new Date(leaf.validFrom).toISOString()
+  const notAfter = new Date(leaf.validTo).toISOString()
+  if (Date.now() > Date.parse(notAfter))
+    throw badInput(`${where}: expired on ${notAfter}; renew it`)
+  if (Date.now() < Date.parse(notBefore)) {
+    throw badInput(`${where}: not valid before ${notBefore}; check the clock of this machine`)
+  }
+  const { subject = '', subjectAltName: names, serialNumber: serial } = leaf
+  if (names === undefined) {
+    throw badInput(
+      `${where}: has no subjectAltName, and API servers ignore the common name; issue one for the host of the endpoint`,
+    )
+  }
+  try {
+    createSecureContext({ cert: pem.cert, key: pem.key })
+  } catch (thrown) {
+    throw badInput(`${where}: OpenSSL refuses it: ${(thrown as Error).message}`)
+  }
+  return { pem, certificate: { subject, names, serial, notAfter } }
+}
+
+/** Parses all of them, because OpenSSL stops without a word at a CA that is cut off. */
+function firstCertificate(where: string, text: string): X509Certificate {
+  const blocks = text.split(/(?=-----BEGIN )/).filter((each) => /^-----BEGIN CERT/.test(each))
+  const [first] = blocks.map((block, at) => {
+    try {
+      return new X509Certificate(block)
+    } catch {
+      throw badInput(`${where}: certificate ${at + 1} is cut off or damaged`)
+    }
+  })
+  if (first === undefined) throw badInput(`${where}: holds no PEM certificate (BEGIN CERTIFICATE)`)
+  return first
+}
+
+function privateKey(where: string, text: string): KeyObject {
+  if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(text)) {
+    throw badInput(`${where}: has a passphrase; remove it with openssl pkey`)
+  }
+  try {
+    return createPrivateKey(text)
+  } catch {
+    throw badInput(`${where}: holds no whole PEM private key`)
+  }
+}

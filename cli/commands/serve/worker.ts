@@ -1,0 +1,96 @@
+import cluster from 'node:cluster'
+import type { Socket } from 'node:net'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { parseDeployment } from '#functions/deployment/deployment.ts'
+import type { ServerTls } from '#functions/runtimes/node.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { type BundleAnswer, type BundleQuestion, PrimaryBundles } from './bundles.ts'
+import type { Samples } from './exposition.ts'
+import { startWorkerInstance, type WorkerInstance } from './instance.ts'
+import { ServerLog } from './log.ts'
+import type { ServeSettings } from './settings.ts'
+
+/** Tells our workers from those of a process manager, which are Node's cluster workers too. */
+export const WORKER_VARIABLE = 'COUNTERSIGN_SERVE_WORKER'
+
+/** A worker reads no file: one that starts a month later gets the same policies as the others. */
+export type ToWorker =
+  | { kind: 'start'; deployment: string; settings: ServeSettings; tls: ServerTls | undefined }
+  | { kind: 'tls'; tls: ServerTls }
+  | { kind: 'connection' }
+  // It follows each connection, because Node drops that message if the worker is out of file descriptors.
+  | { kind: 'confirm' }
+  | { kind: 'samples' }
+  | { kind: 'stop' }
+  | BundleAnswer
+
+export type FromWorker =
+  | { kind: 'waiting' }
+  | { kind: 'ready' }
+  | { kind: 'confirm'; isRefused: boolean }
+  | { kind: 'failed'; message: string }
+  | { kind: 'samples'; samples: Samples }
+  | BundleQuestion
+
+export function isWorker(io: Io): boolean {
+  return cluster.isWorker && io.env[WORKER_VARIABLE] !== undefined
+}
+
+/** The life of one worker. It ends when it is told to, or on a signal of its own. */
+export async function work(io: Io): Promise<ExitCode> {
+  const output = new ServerLog(io)
+  process.once('exit', () => output.flush())
+  const tell = (message: FromWorker) =>
+    new Promise<void>((resolve) => process.send?.(message, () => resolve()))
+  const bundles = new PrimaryBundles((question) => void tell(question))
+  let started: Promise<WorkerInstance | undefined> | undefined
+  await new Promise<void>((stop) => {
+    const start = async (plan: ToWorker & { kind: 'start' }) => {
+      try {
+        const deployment = parseDeployment(plan.deployment)
+        const instance = await startWorkerInstance(
+          { ...plan, deployment },
+          io.env,
+          output.log,
+          bundles,
+        )
+        await tell({ kind: 'ready' })
+        return instance
+      } catch (thrown) {
+        await tell({ kind: 'failed', message: toAdmissionError(thrown, 'starting').message })
+        stop()
+        return undefined
+      }
+    }
+    let isRefused = false
+    const take = async (socket: Socket | undefined) => {
+      const instance = await started
+      if (socket === undefined || instance?.accept(socket)) return
+      isRefused = true
+      socket.destroy()
+    }
+    const confirm = async () => {
+      await started
+      await tell({ kind: 'confirm', isRefused })
+    }
+    process.on('message', async (message: ToWorker, handle) => {
+      if (message.kind === 'start') started = start(message)
+      else if (message.kind === 'stop') stop()
+      // The primary sends no other kind of handle.
+      else if (message.kind === 'connection') await take(handle as Socket | undefined)
+      else if (message.kind === 'confirm') await confirm()
+      else if (message.kind === 'bundle') bundles.receive(message)
+      else if (message.kind === 'tls') (await started)?.useTls(message.tls)
+      else await tell({ kind: 'samples', samples: (await (await started)?.samples()) ?? {} })
+    })
+    io.signal.addEventListener('abort', () => stop())
+    if (io.signal.aborted) stop()
+    else void tell({ kind: 'waiting' })
+  })
+  const instance = await started
+  const isWhole = (await instance?.stop()) ?? true
+  await tell({ kind: 'samples', samples: (await instance?.samples()) ?? {} })
+  output.flush()
+  cluster.worker?.disconnect()
+  return isWhole ? 0 : 1
+}

@@ -1,0 +1,129 @@
+import { badInput } from '#cli/common/faults.ts'
+import { readInput } from '#cli/common/input.ts'
+import type { Io } from '#cli/common/io.ts'
+import {
+  signStatement,
+  simpleSigningPayload,
+  statementHeader,
+  toBytes,
+} from '#cli/signing/formats.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { isJsonObject, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
+import { MAX_JSON_DEPTH } from '#shared/limits/documents.ts'
+import { attestationsOf } from '#shared/policy/document/attestations.ts'
+import { SIGN_PREDICATE, STATEMENT_TYPES } from '#shared/signature/statement.ts'
+import type { SigningOptions } from './options.ts'
+
+/** The escapes of JSON. The group is a surrogate without its partner, as in a text that was cut. */
+const ESCAPES = /\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)/gi
+
+/** What a signer says about an image. */
+export interface Claim {
+  command: 'sign' | 'attest'
+  predicateType: string
+  /** Set if a signature with these annotations says the same, so that one is enough. */
+  repeats?: { annotations: Record<string, string> }
+  /** The bytes to sign: an in-toto statement, or for the `.sig` tag cosign's own payload. */
+  payload(image: { name: string; digest: string }): Buffer
+}
+
+/** The claim of `countersign sign`. Throws `CONFIG_INVALID` for a bad annotation. */
+export function signatureClaim(
+  options: SigningOptions & { annotation?: string[]; force?: true },
+): Claim {
+  const annotations = options.annotation && annotationsOf(options.annotation)
+  return {
+    command: 'sign',
+    predicateType: SIGN_PREDICATE,
+    ...(!options.force && { repeats: { annotations: annotations ?? {} } }),
+    payload: ({ name, digest }) =>
+      toBytes(
+        options.layout === 'tag'
+          ? simpleSigningPayload(name, digest, annotations)
+          : signStatement(digest, annotations),
+      ),
+  }
+}
+
+/** The claim of `countersign attest`. Throws `CONFIG_INVALID` for a bad type or predicate. */
+export async function attestationClaim(
+  io: Io,
+  options: SigningOptions & { type: string; predicate: string },
+): Promise<Claim> {
+  const predicateType = predicateTypeOf(options.type)
+  const { file, text } = await readInput(io, options.predicate)
+  if (text.trim() === '') throw badInput(`${file} is empty`)
+  const predicate = predicateOf(options, file, text)
+  return {
+    command: 'attest',
+    predicateType,
+    payload({ name, digest }) {
+      const header = JSON.stringify(statementHeader(name, digest, predicateType))
+      // As text: parsing and printing it would round large numbers.
+      return Buffer.from(`${header.slice(0, -1)},"predicate":${predicate}}`)
+    },
+  }
+}
+
+function annotationsOf(pairs: readonly string[]): Record<string, string> {
+  const annotations: Record<string, string> = Object.create(null)
+  for (const pair of pairs) {
+    const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? []
+    if (key === undefined) {
+      throw badInput(`--annotation ${JSON.stringify(pair)}: expected key=value`)
+    }
+    if ((annotations[key] ?? value) !== value) throw badInput(`--annotation ${key} has two values`)
+    annotations[key] = value
+  }
+  return annotations
+}
+
+/** Expands the names that policies know. A single other word is a typo, which no policy would find. */
+function predicateTypeOf(type: string): string {
+  const [expanded] = attestationsOf([{ name: '', intoto: { type } }])
+  const full = expanded !== undefined && 'intoto' in expanded ? expanded.intoto : type
+  if (full === SIGN_PREDICATE) throw badInput(`--type ${type} is a signature: use countersign sign`)
+  if (/^\S*[:/]\S*$/.test(full)) return full
+  throw badInput(`--type ${JSON.stringify(type)} is neither a URI nor one of cosign's names`)
+}
+
+/** The predicate as JSON. Policies read it the same whether cosign or this command wrapped it. */
+function predicateOf(
+  { type, layout }: { type: string; layout: SigningOptions['layout'] },
+  file: string,
+  text: string,
+): string {
+  if (type === 'custom') {
+    const time = new Date().toISOString().replace(/\.\d+/, '')
+    return JSON.stringify({ Data: text, Timestamp: time })
+  }
+  if (type === 'spdx') {
+    if (layout === 'tag') return JSON.stringify(text)
+    throw badInput(
+      '--type spdx is text, which only cosign 2 verifies: use spdxjson, or --layout tag',
+    )
+  }
+  const parsed = objectIn(file, text)
+  if ('_type' in parsed && STATEMENT_TYPES.has(String(parsed._type))) {
+    throw badInput(`${file} is a whole in-toto statement: give only its predicate`)
+  }
+  return text.trim()
+}
+
+/** As strict as those who read it: an attestation that they refuse would supersede the good ones. */
+function objectIn(file: string, text: string): JsonObject {
+  const refused = (why = '') =>
+    badInput(`${file} is not a JSON object${why}; --type custom takes any text`)
+  let value: JsonValue
+  try {
+    // The statement around it is one more level.
+    value = parseJson(text, { maxDepth: MAX_JSON_DEPTH - 1 })
+  } catch (thrown) {
+    throw refused(`: ${toAdmissionError(thrown, 'parsing it').message}`)
+  }
+  if (!isJsonObject(value)) throw refused()
+  for (const { 1: half, index } of text.matchAll(ESCAPES)) {
+    if (half) throw refused(` that cosign reads: \\${half} at offset ${index} is half a character`)
+  }
+  return value
+}

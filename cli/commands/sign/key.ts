@@ -1,0 +1,100 @@
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { type KeySigner, kmsSigner, localSigner } from '#cli/signing/keys.ts'
+import { awsCredentials } from '#functions/adapters/ports.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { importVerifyingKey } from '#shared/signature/keys/key.ts'
+import { parseKmsReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import type { HashAlgorithm } from '#shared/signature/types.ts'
+import { openPrivateKey } from './key-file.ts'
+import type { KeyOptions } from './options.ts'
+import { readSecret } from './secrets.ts'
+import type { RekorService } from './sigstore/signing-config.ts'
+
+/** A key that signs, of a kind that policies can verify. */
+export interface SigningKey extends KeySigner {
+  /** `ECDSA P-256`, `RSA 3072`, `Ed25519`. */
+  name: string
+  spki: Uint8Array<ArrayBuffer>
+  pem: string
+}
+
+const CURVE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
+  secp384r1: 'sha384',
+  secp521r1: 'sha512',
+}
+
+/**
+ * The key that `--key` names. One from a file hashes with SHA-256, which is what `cosign verify` and
+ * Rekor v1 try whatever the curve; Rekor v2 wants the hash of the curve, and KMS always takes that.
+ * Throws `KEY_INVALID`, `CONFIG_INVALID`, or as KMS calls do.
+ */
+export async function openKey(
+  io: Io,
+  key: string,
+  options: KeyOptions,
+  logs: readonly RekorService[],
+): Promise<SigningKey> {
+  const isInService = /^[a-z0-9]+:\/\//i.test(key) && !key.startsWith('env://')
+  if (isInService) return checkedKey(await keyInKms(io, key, options))
+  const privateKey = await openPrivateKey(await keyText(io, key), key, () =>
+    passwordOf(io, key, options),
+  )
+  const hashOfCurve = CURVE_HASHES[privateKey.asymmetricKeyDetails?.namedCurve ?? '']
+  const isForRekor2 = logs.some(({ version }) => version === 2)
+  return checkedKey(localSigner(privateKey, isForRekor2 ? hashOfCurve : 'sha256'))
+}
+
+/** The signer, which now verifies each signature that it makes: an alias may move between two calls. */
+export async function checkedKey(signer: KeySigner): Promise<SigningKey> {
+  const spki = new Uint8Array(signer.publicKey.export({ type: 'spki', format: 'der' }))
+  const verifying = await importVerifyingKey(spki)
+  return {
+    ...signer,
+    name: verifying.name,
+    spki,
+    pem: signer.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    async sign(message) {
+      const signature = new Uint8Array(await signer.sign(message))
+      if (await verifying.verify(new Uint8Array(message), signature, signer.hash)) return signature
+      throw new AdmissionError('KEY_INVALID', 'the signature does not verify under its public key')
+    },
+  }
+}
+
+async function keyText(io: Io, key: string): Promise<string> {
+  if (!key.startsWith('env://')) return readSecret(io, '--key', key)
+  const text = io.env[key.slice('env://'.length)]
+  if (typeof text === 'string' && text !== '') return text
+  throw badInput('the variable that --key env://NAME names is not set')
+}
+
+async function passwordOf(io: Io, key: string, { passwordFile }: KeyOptions): Promise<string> {
+  if (passwordFile !== undefined) return readSecret(io, '--password-file', passwordFile)
+  const password = io.env.COSIGN_PASSWORD ?? (await io.ask?.(`Password of ${key}: `, 'secret'))
+  if (password !== undefined) return password
+  throw badInput(`${key} is encrypted: set COSIGN_PASSWORD, if only to '', or give --password-file`)
+}
+
+async function keyInKms(io: Io, text: string, options: KeyOptions): Promise<KeySigner> {
+  if (!text.startsWith('awskms://')) {
+    throw badInput(`${text.split(':')[0]}:// keys cannot sign here, only awskms:// and key files`)
+  }
+  const reference = parseKmsReference(text)
+  const named = 'keyId' in reference ? reference : undefined
+  const region =
+    named?.region ??
+    options.region ??
+    (io.env.AWS_REGION || io.env.AWS_DEFAULT_REGION || (await profileRegion()))
+  // Whoever types the reference chooses its endpoint, unlike the author of a policy.
+  const own = named?.endpoint === undefined ? [] : [`https://${named.endpoint}`]
+  const key = resolveKmsKey(text, { region, endpoints: [...(options.kmsEndpoint ?? []), ...own] })
+  return kmsSigner({ ...key, credentials: awsCredentials(io.env), signal: io.signal })
+}
+
+async function profileRegion(): Promise<string> {
+  const { KMSClient } = await import('@aws-sdk/client-kms')
+  return new KMSClient({}).config.region().catch(() => {
+    throw badInput('the key has no region: give its ARN or --region, or set AWS_REGION')
+  })
+}

@@ -1,0 +1,85 @@
+import { plainHttpHint } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { print } from '#cli/common/output.ts'
+import type { Claim } from './claim.ts'
+import { type NamedImage, pinnedOf, type SigningSubject } from './images.ts'
+import type { SigningOptions } from './options.ts'
+import type { PushedSignature } from './signing.ts'
+
+/** What became of one manifest. One without an outcome was skipped, because another failed. */
+type Outcome =
+  | { status: 'signed'; signature: PushedSignature }
+  | { status: 'unchanged' }
+  | { status: 'failed'; reason: string }
+
+/** Tells people of each manifest on standard error, and in the end programs on standard output. */
+export class SigningReport {
+  readonly #io: Io
+  readonly #claim: Claim
+  readonly #outcomes = new Map<string, Outcome>()
+
+  constructor(io: Io, claim: Claim) {
+    this.#io = io
+    this.#claim = claim
+  }
+
+  note(text: string): void {
+    this.#io.err(`countersign ${this.#claim.command}: ${text}\n`)
+  }
+
+  record(subject: SigningSubject, outcome: Outcome): void {
+    const pinned = pinnedOf(subject)
+    this.#outcomes.set(pinned, outcome)
+    if (outcome.status === 'failed') this.note(`${pinned}: ${outcome.reason}`)
+    if (outcome.status === 'unchanged') this.#io.err(`already signed by this key: ${pinned}\n`)
+    if (outcome.status !== 'signed') return
+    const { identity, logEntries } = outcome.signature
+    const lines = [
+      `${this.#claim.command}ed ${pinned}`,
+      ...(identity ? [`  as ${identity.subject} of ${identity.issuer}`] : []),
+      ...logEntries.map(({ url, logIndex }) => `  entry ${logIndex} of ${url}`),
+    ]
+    this.#io.err(`${lines.join('\n')}\n`)
+  }
+
+  has(status: Outcome['status']): boolean {
+    return [...this.#outcomes.values()].some((outcome) => outcome.status === status)
+  }
+
+  /** As text, only a line for each named image that is done with all below it: pipelines read it. */
+  print(images: readonly NamedImage[], { layout, output }: SigningOptions): void {
+    const described = images.map(({ subject, below }) => ({
+      image: subject.reference.text,
+      ...this.#describe(subject),
+      manifests: below.map((each) => this.#describe(each)),
+    }))
+    const { predicateType } = this.#claim
+    const isDone = ({ status }: { status: string }) => status === 'signed' || status === 'unchanged'
+    print(this.#io, output, { predicateType, layout, images: described }, () =>
+      described
+        .filter((image) => [image, ...image.manifests].every(isDone))
+        .map(({ reference }) => `${reference}\n`)
+        .join(''),
+    )
+  }
+
+  #describe(subject: SigningSubject) {
+    const outcome = this.#outcomes.get(pinnedOf(subject))
+    const signature = outcome?.status === 'signed' ? outcome.signature : undefined
+    return {
+      reference: pinnedOf(subject),
+      digest: subject.descriptor.digest,
+      status: outcome?.status ?? 'skipped',
+      ...(outcome?.status === 'failed' && { reason: outcome.reason }),
+      ...signature?.identity,
+      ...(signature && { logEntries: signature.logEntries }),
+    }
+  }
+}
+
+/** Says what a fault of the registry calls for, as the end of its message. */
+export function hintOf(reason: string): string {
+  if (reason.includes('its token service is at')) return '; this command takes it as --token-host'
+  if (reason.endsWith('there is no credential for it')) return '; log in with docker login'
+  return plainHttpHint(reason)
+}

@@ -1,0 +1,115 @@
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { toPem } from '#cli/emulators/pem.ts'
+import type { Attached } from '#cli/signing/attach.ts'
+import { utf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { importVerifyingKey } from '#shared/signature/keys/key.ts'
+import { identityOf } from '#shared/signature/sigstore/fulcio.ts'
+import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import type { Expectation } from '#shared/signature/sigstore/types.ts'
+import { certificatesFromPem } from '#shared/signature/x509/pem.ts'
+import type { Claim } from './claim.ts'
+import type { SigningSubject } from './images.ts'
+import type { SigningKey } from './key.ts'
+import { signAsBundle, signAsLayer } from './layouts.ts'
+import type { SigningOptions } from './options.ts'
+import type { IdentitySource } from './sigstore/identity.ts'
+import type { SigstoreInstance } from './sigstore/instance.ts'
+import { logWitness } from './sigstore/rekor.ts'
+import { certifiedSigner, plainSigner } from './sigstore/signer.ts'
+
+/** What is the same for every image of a run. */
+export interface SigningPlan {
+  claim: Claim
+  key: SigningKey
+  /** Set for keyless signing. */
+  token: IdentitySource | undefined
+  instance: SigstoreInstance
+  layout: SigningOptions['layout']
+}
+
+/** A signature in the registry. */
+export interface PushedSignature extends Attached {
+  /** What a keyless policy has to name. */
+  identity?: { subject: string; issuer: string }
+  logEntries: readonly { url: string; logIndex: string }[]
+}
+
+/**
+ * A function that signs one manifest and pushes the signature. With a trusted root, one that does
+ * not verify is not pushed. Throws `CONFIG_INVALID` if key, layout and log do not go together.
+ */
+export async function createSigning(
+  io: Io,
+  plan: SigningPlan,
+): Promise<(subject: SigningSubject) => Promise<PushedSignature>> {
+  const { claim, key, token, instance, layout } = plan
+  refuseUnloggable(plan)
+  const { fulcio, timestampAuthorities } = instance
+  const signatory = {
+    signer: token && fulcio ? certifiedSigner(key, fulcio, token) : plainSigner(key),
+    hint: key.hint,
+    logs: instance.logs.map((log) => logWitness(log, key, io.signal)),
+    timestampAuthorities,
+    signal: io.signal,
+  }
+  const expected = await expectationOf(plan)
+  const sign = layout === 'tag' ? signAsLayer : signAsBundle
+  return async (subject) => {
+    // The calls of @sigstore/sign cannot be aborted, and nothing has been written yet.
+    const made = await io.killable(() => sign(subject, claim, signatory))
+    const verdict = expected && (await made.verify({ ...expected, now: Date.now() }))
+    if (verdict !== undefined && verdict.status !== 'verified') {
+      const reason = verdict.status === 'rejected' ? verdict.reason : verdict.error.message
+      const message = `the signature does not verify under the trusted root, and was not pushed: ${reason}`
+      throw new AdmissionError('SIGNATURE_MALFORMED', message)
+    }
+    return {
+      ...(made.certificate && { identity: identityIn(made.certificate) }),
+      logEntries: instance.logs.map(({ url }, at) => ({
+        url,
+        logIndex: made.logIndexes[at] ?? '',
+      })),
+      ...(await made.attach()),
+    }
+  }
+}
+
+/**
+ * Rekor v1 checks an envelope with SHA-256 alone. Of a `.sig` payload it gets only the SHA-256, which
+ * it takes for P-256 and RSA keys.
+ */
+function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
+  if (!instance.logs.some(({ version }) => version === 1)) return
+  if (key.hash !== 'sha256') {
+    throw badInput(
+      `Rekor v1 takes no ${key.name} key from KMS: use Rekor v2, or a P-256 or RSA key`,
+    )
+  }
+  if (layout === 'tag' && claim.command === 'sign' && !/^(ECDSA P-256|RSA )/.test(key.name)) {
+    throw badInput(`--layout tag cannot be logged with this ${key.name} key: use --layout bundle`)
+  }
+}
+
+/** Every log that was asked has to be in the trusted root. Any identity will do: it is the signer's own. */
+async function expectationOf({
+  key,
+  token,
+  instance: { trustedRoot, logs, timestampAuthorities },
+}: SigningPlan): Promise<Omit<Expectation, 'now'> | undefined> {
+  if (trustedRoot === undefined) return undefined
+  const times = timestampAuthorities.length + logs.filter(({ version }) => version === 1).length
+  const { spki, hash: hashAlgorithm } = key
+  return {
+    trust: await loadTrustedRoot(utf8(trustedRoot), { logs: logs.length, times }),
+    signer: token
+      ? { identity: () => true }
+      : { key: await importVerifyingKey(spki), spki, hashAlgorithm },
+  }
+}
+
+function identityIn(der: Uint8Array): { subject: string; issuer: string } {
+  const [found] = certificatesFromPem(toPem('CERTIFICATE', der)).map(identityOf)
+  return { subject: found?.names[0] ?? '', issuer: found?.issuer ?? '' }
+}

@@ -1,0 +1,46 @@
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import type { Claim } from '../claim.ts'
+import type { SigningOptions } from '../options.ts'
+import type { SigstoreServices } from './signing-config.ts'
+
+/** Sigstore's public-good instance and its staging instance. */
+const PUBLIC_HOST = /(^|\.)(sigstore|sigstage)\.dev\.?$/
+
+/**
+ * Says what is about to become public, and returns whether the user agrees. It goes by the hosts, so
+ * a signing config or URL that names a public service is asked about too. Throws `CONFIG_INVALID`
+ * if there is neither `--yes` nor a terminal.
+ */
+export async function agreesToPublish(
+  io: Io,
+  { fulcio, logs }: SigstoreServices,
+  { command }: Claim,
+  { yes, key, layout }: SigningOptions,
+): Promise<boolean> {
+  const signer = key === undefined ? 'the certificate' : 'the public key'
+  const lines = [
+    ...publicHost(fulcio).map(
+      (host) => `${host}: a certificate with your email address, or the repository and workflow`,
+    ),
+    ...logs.flatMap(({ url, version }) => {
+      const isSentWhole = version === 1 && (command === 'attest' || layout === 'bundle')
+      const sent = isSentWhole ? '; it is sent the whole statement' : ''
+      return publicHost(url).map(
+        (host) => `${host}: the signature, ${signer} and a hash of what was signed${sent}`,
+      )
+    }),
+  ]
+  if (lines.length === 0) return true
+  io.err(
+    `countersign ${command}: this goes into public logs, which anyone can read and nobody can delete from:\n${lines.map((line) => `  ${line}\n`).join('')}`,
+  )
+  if (yes) return true
+  if (io.ask === undefined) throw badInput('nothing was published: give --yes to agree')
+  return /^y(es)?$/i.test((await io.ask('Publish? [y/N] ', 'shown')).trim())
+}
+
+function publicHost(url: string | undefined): string[] {
+  const host = url === undefined ? '' : new URL(url).hostname
+  return PUBLIC_HOST.test(host) ? [host] : []
+}

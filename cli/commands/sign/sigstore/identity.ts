@@ -1,0 +1,97 @@
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { fromUtf8 } from '#shared/bytes.ts'
+import { type JsonValue, parseJson } from '#shared/json.ts'
+import { dig } from '#shared/signature/untrusted.ts'
+import type { IdentityOptions } from '../options.ts'
+import { readSecret } from '../secrets.ts'
+import { callService, serviceFault } from './call.ts'
+import { serviceUrl } from './instance.ts'
+
+/** Gets an OIDC identity token for Fulcio. A long run asks again, since tokens last minutes. */
+export type IdentitySource = () => Promise<string>
+
+/**
+ * The first there is of: a file, `SIGSTORE_ID_TOKEN`, GitHub Actions, and a browser if someone sits
+ * at the terminal. Throws `CONFIG_INVALID` if there is none, before any service is called.
+ */
+export function tokenSourceOf(
+  io: Io,
+  options: IdentityOptions,
+): (issuer: string | undefined) => IdentitySource {
+  const known = options.browser ? undefined : withoutBrowser(io, options)
+  if (known !== undefined) return () => async () => checked((await known()).trim())
+  if (!options.browser && io.ask === undefined) {
+    const hint = io.env.GITHUB_ACTIONS
+      ? 'give the job the permission id-token: write'
+      : 'set SIGSTORE_ID_TOKEN, or give --identity-token-file or --browser'
+    throw badInput(`no --key, and no identity for keyless signing: ${hint}`)
+  }
+  return (issuer) => {
+    if (issuer === undefined) throw badInput('a login in the browser needs --oidc-issuer')
+    serviceUrl(issuer, 'the OIDC issuer', 'secret')
+    return async () => {
+      const { logInWithBrowser } = await import('./browser.ts')
+      return checked(await logInWithBrowser(io, issuer, options))
+    }
+  }
+}
+
+function withoutBrowser(
+  io: Io,
+  { identityTokenFile }: IdentityOptions,
+): IdentitySource | undefined {
+  if (identityTokenFile !== undefined) {
+    // A file is read anew, since Kubernetes and SPIFFE rotate theirs. A pipe is empty by then.
+    let last = ''
+    return async () => {
+      last = (await readSecret(io, '--identity-token-file', identityTokenFile)) || last
+      return last
+    }
+  }
+  const { SIGSTORE_ID_TOKEN: token } = io.env
+  if (token) return async () => token
+  const { ACTIONS_ID_TOKEN_REQUEST_URL: url, ACTIONS_ID_TOKEN_REQUEST_TOKEN: bearer } = io.env
+  return url && bearer ? () => tokenOfActions(url, bearer, io.signal) : undefined
+}
+
+async function tokenOfActions(address: string, bearer: string, signal: AbortSignal) {
+  const service = 'the token service of GitHub Actions'
+  serviceUrl(address.split('?')[0], service, 'secret')
+  const url = new URL(address)
+  url.searchParams.set('audience', 'sigstore')
+  const answer = await callService({
+    service,
+    url: url.href,
+    headers: { accept: 'application/json' },
+    authorization: `Bearer ${bearer}`,
+    signal,
+  })
+  const token = dig(jsonIn(answer), 'value')
+  if (typeof token === 'string') return token
+  throw serviceFault(service, address, 'answered without a token')
+}
+
+/** Names the faults that Fulcio would only call "invalid". The token is not verified here. */
+function checked(token: string): string {
+  const [, payload] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token) ?? []
+  const claims = jsonIn(Buffer.from(payload ?? '', 'base64url'))
+  const [subject, email, expiry] = ['sub', 'email', 'exp'].map((name) => dig(claims, name))
+  if (!subject && !email) throw badInput('the identity token is not a JWT with a subject')
+  if (email && !dig(claims, 'email_verified')) {
+    throw badInput('the issuer of the identity token has not verified its email address')
+  }
+  if (typeof expiry === 'number' && expiry > 0 && expiry * 1000 < Date.now()) {
+    throw badInput(`the identity token expired at ${new Date(expiry * 1000).toISOString()}`)
+  }
+  return token
+}
+
+/** Undefined for invalid JSON, whose error would quote the token. */
+function jsonIn(bytes: Uint8Array): JsonValue | undefined {
+  try {
+    return parseJson(fromUtf8(bytes))
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,121 @@
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { checkMirror, isMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
+import { fetchTargets } from '#cli/config/trust/refresh.ts'
+import { publicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
+import { readText } from '#cli/files/read.ts'
+import { fromUtf8, utf8 } from '#shared/bytes.ts'
+import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
+import { MAX_SERVICE_BYTES } from '#shared/limits/signing.ts'
+import type { SigningOptions } from '../options.ts'
+import { type SigstoreServices, servicesOf } from './signing-config.ts'
+
+/** The services that will see a signature, and the trusted root to check their answers with. */
+export interface SigstoreInstance extends SigstoreServices {
+  trustedRoot?: string | undefined
+}
+
+/** The target of a Sigstore TUF repository that lists its services. */
+const SIGNING_CONFIG = 'signing_config.v0.2.json'
+
+/**
+ * The instance that the options name. A key alone gets none, and URLs are never filled up with
+ * public services. Throws `CONFIG_INVALID` if its services cannot make a signature that verifies.
+ */
+export async function instanceOf(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
+  if (options.rekorVersion !== undefined && options.rekorUrl === undefined) {
+    throw badInput('--rekor-version says nothing without --rekor-url')
+  }
+  const found = await findInstance(io, options)
+  const isKeyless = options.key === undefined
+  const instance: SigstoreInstance = {
+    fulcio: isKeyless ? serviceUrl(found.fulcio, 'Fulcio', 'secret') : undefined,
+    // An issuer is compared as it is spelled.
+    oidc: isKeyless ? (options.oidcIssuer ?? found.oidc) : undefined,
+    logs: found.logs.map((log) => ({ ...log, url: serviceUrl(log.url, 'Rekor') })),
+    timestampAuthorities: found.timestampAuthorities.map((url) =>
+      serviceUrl(url, 'the timestamp authority'),
+    ),
+    trustedRoot:
+      options.trustedRoot === undefined
+        ? found.trustedRoot
+        : (await readText(options.trustedRoot, 'CONFIG_INVALID', MAX_TRUSTED_ROOT_BYTES)).text,
+  }
+  refuseUnfit(instance, options)
+  return instance
+}
+
+/** True if any service besides the registry sees the signature. */
+export function isWitnessed({ logs, timestampAuthorities }: SigstoreServices): boolean {
+  return logs.length + timestampAuthorities.length > 0
+}
+
+async function findInstance(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
+  const { fulcioUrl, rekorUrl, timestampServerUrl, signingConfig, tlogUpload } = options
+  const versions = options.layout === 'tag' ? [1] : [2, 1]
+  const logVersions = tlogUpload === false ? [] : versions
+  if (signingConfig !== undefined) {
+    const file = await readText(signingConfig, 'CONFIG_INVALID', MAX_SERVICE_BYTES)
+    return servicesOf(file, logVersions)
+  }
+  const hasUrls = (fulcioUrl ?? rekorUrl ?? timestampServerUrl) !== undefined
+  const wantsTuf = options.key === undefined || tlogUpload || (options.mirror ?? options.root)
+  if (hasUrls || !wantsTuf) {
+    const version = Number(options.rekorVersion ?? 1)
+    return {
+      fulcio: fulcioUrl,
+      logs: rekorUrl === undefined ? [] : [{ url: rekorUrl, version }],
+      timestampAuthorities: timestampServerUrl === undefined ? [] : [timestampServerUrl],
+    }
+  }
+  const mirror = checkMirror(options.mirror ?? (io.env.TUF_MIRROR || undefined))
+  const root = await tufRootOf(mirror, options.root ?? (io.env.TUF_ROOT_JSON || undefined))
+  const targets = await fetchTargets({ mirror, root, signal: io.signal }, [
+    SIGNING_CONFIG,
+    TRUSTED_ROOT,
+  ])
+  const [text = '', trustedRoot] = targets.map(fromUtf8)
+  return { ...servicesOf({ file: `${mirror} ${SIGNING_CONFIG}`, text }, logVersions), trustedRoot }
+}
+
+async function tufRootOf(mirror: string, file: string | undefined): Promise<Uint8Array> {
+  if (file !== undefined) return utf8((await readText(file, 'CONFIG_INVALID')).text)
+  if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
+  throw badInput(`the TUF repository ${mirror} needs its root: give --root or set TUF_ROOT_JSON`)
+}
+
+function refuseUnfit(instance: SigstoreInstance, options: SigningOptions): void {
+  const { logs, timestampAuthorities } = instance
+  if (options.tlogUpload && logs.length === 0) {
+    throw badInput('--tlog-upload: the services that were named include no log')
+  }
+  if (options.layout === 'tag') {
+    if (logs.some(({ version }) => version !== 1)) {
+      throw badInput('--layout tag cannot hold an entry of Rekor v2')
+    }
+    if (logs.length > 1 || timestampAuthorities.length > 1) {
+      throw badInput('--layout tag holds one log entry and one timestamp; the instance wants more')
+    }
+  }
+  const hasTime = timestampAuthorities.length > 0 || logs.some(({ version }) => version === 1)
+  if (options.key === undefined && !hasTime) {
+    throw badInput(
+      'a keyless signature needs a timestamp authority or Rekor v1: its certificate ends in minutes, and they prove when it was made',
+    )
+  }
+}
+
+/**
+ * The URL without a final slash. Logs and timestamp authorities sign their answers and often lack
+ * TLS; a service that gets a `secret` must have it. Messages omit the URL, which may hold a login.
+ */
+export function serviceUrl(text: string | undefined, what: string, gets?: 'secret'): string {
+  if (text === undefined) {
+    throw badInput(`no URL of ${what} is known: give --key, or name it for keyless signing`)
+  }
+  if (isMirror(gets === 'secret' ? text : text.replace(/^http:/, 'https:'))) {
+    return text.replace(/\/+$/, '')
+  }
+  const scheme = gets === 'secret' ? 'https:// (http:// on this machine only)' : 'http(s)://'
+  throw badInput(`the URL of ${what} must be ${scheme}, without user, query or fragment`)
+}

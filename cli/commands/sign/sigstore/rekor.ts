@@ -1,0 +1,93 @@
+import { createHash, X509Certificate } from 'node:crypto'
+import { TransparencyLogEntry } from '@sigstore/protobuf-specs'
+import { RekorWitness, type SignatureBundle, type Witness } from '@sigstore/sign'
+import { badInput } from '#cli/common/faults.ts'
+import { toBytes } from '#cli/signing/formats.ts'
+import { fromUtf8, toBase64 } from '#shared/bytes.ts'
+import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
+import type { SigningKey } from '../key.ts'
+import { callService, FETCH_OPTIONS, libraryReason, serviceFault } from './call.ts'
+import type { RekorService } from './signing-config.ts'
+
+/** The keys that Rekor v2 takes, by their name and hash, as Sigstore's `PublicKeyDetails` call them. */
+const KEY_DETAILS: Readonly<Record<string, string>> = {
+  'ECDSA P-256 sha256': 'PKIX_ECDSA_P256_SHA_256',
+  'ECDSA P-384 sha384': 'PKIX_ECDSA_P384_SHA_384',
+  'ECDSA P-521 sha512': 'PKIX_ECDSA_P521_SHA_512',
+  'RSA 2048 sha256': 'PKIX_RSA_PKCS1V15_2048_SHA256',
+  'RSA 3072 sha256': 'PKIX_RSA_PKCS1V15_3072_SHA256',
+  'RSA 4096 sha256': 'PKIX_RSA_PKCS1V15_4096_SHA256',
+}
+
+/** Records signatures of this key in the log. Throws `CONFIG_INVALID` if the log cannot take them. */
+export function logWitness(
+  { url, version }: RekorService,
+  key: SigningKey,
+  signal: AbortSignal,
+): Witness {
+  if (version === 1) return firstVersion(url)
+  const keyDetails = KEY_DETAILS[`${key.name} ${key.hash}`]
+  if (keyDetails === undefined) {
+    throw badInput(
+      `Rekor v2 takes no ${key.name} key: use ECDSA, or RSA of 2048, 3072 or 4096 bits`,
+    )
+  }
+  // Line 4 of @sigstore/sign sends an entry type that Rekor v2 has dropped, and no plain keys.
+  return {
+    async testify(content, signer) {
+      const { message, signature } = signedIn(content)
+      const verifier = signer.includes('CERTIFICATE')
+        ? { x509Certificate: { rawBytes: toBase64(new X509Certificate(signer).raw) } }
+        : { publicKey: { rawBytes: toBase64(key.spki) } }
+      const hashedRekordRequestV002 = {
+        digest: createHash(key.hash).update(message).digest('base64'),
+        signature: { content: toBase64(signature), verifier: { ...verifier, keyDetails } },
+      }
+      const answer = await callService({
+        service: 'Rekor',
+        url: `${url}/api/v2/log/entries`,
+        headers: { 'content-type': 'application/json', accept: 'application/json' },
+        body: toBytes({ hashedRekordRequestV002 }),
+        signal,
+      })
+      return { tlogEntries: [entryIn(answer, url)] }
+    },
+  }
+}
+
+function firstVersion(url: string): Witness {
+  // An RSA or Ed25519 key makes the same signature again, and the log then has its entry already.
+  const rekor = new RekorWitness({ rekorBaseURL: url, fetchOnConflict: true, ...FETCH_OPTIONS })
+  return {
+    async testify(content, signer) {
+      const material = await rekor.testify(content, signer).catch((thrown: unknown) => {
+        const reason = libraryReason(thrown)
+        const hint = reason.startsWith('answered 404') ? '; Rekor v2 needs --rekor-version 2' : ''
+        throw serviceFault('Rekor', url, `${reason}${hint}`)
+      })
+      const [entry] = material.tlogEntries
+      if (entry?.inclusionPromise && entry.inclusionProof) return material
+      throw serviceFault('Rekor', url, 'answered without an inclusion promise and proof')
+    },
+  }
+}
+
+/** Rekor v2 logs an envelope as the bytes that its signature covers. */
+function signedIn(content: SignatureBundle) {
+  if (content.$case !== 'dsseEnvelope') throw new TypeError('only envelopes go to Rekor v2')
+  const { payloadType, payload, signatures } = content.dsseEnvelope
+  const signature = signatures[0]?.sig ?? new Uint8Array()
+  return { message: preAuthenticationEncoding(payloadType, payload), signature }
+}
+
+function entryIn(answer: Uint8Array, url: string) {
+  try {
+    const { logId, kindVersion, ...entry } = TransparencyLogEntry.fromJSON(
+      JSON.parse(fromUtf8(answer)),
+    )
+    if (logId && kindVersion && entry.inclusionProof) return { ...entry, logId, kindVersion }
+  } catch {
+    // Reported below.
+  }
+  throw serviceFault('Rekor', url, 'answered without a log entry and its inclusion proof')
+}

@@ -1,0 +1,68 @@
+import { generateKeyPairSync, X509Certificate } from 'node:crypto'
+import { FulcioSigner, type Signer } from '@sigstore/sign'
+import { localSigner } from '#cli/signing/keys.ts'
+import { CERTIFICATE_SLACK_MS } from '#shared/limits/signing.ts'
+import { checkedKey, type SigningKey } from '../key.ts'
+import { FETCH_OPTIONS, libraryReason, serviceFault } from './call.ts'
+import type { IdentitySource } from './identity.ts'
+
+/** A key for one run, which is never stored. */
+export function ephemeralKey(): Promise<SigningKey> {
+  return checkedKey(localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey))
+}
+
+/**
+ * The key as `@sigstore/sign` takes it. It gets no hint: the library would also write that as the
+ * envelope's `keyid`, and cosign skips a signature whose `keyid` is not its own kind of fingerprint.
+ */
+export function plainSigner(key: SigningKey): Signer {
+  return {
+    sign: async (data) => ({
+      signature: Buffer.from(await key.sign(data)),
+      key: { $case: 'publicKey', publicKey: key.pem },
+    }),
+  }
+}
+
+/**
+ * The key under a certificate from Fulcio. One certificate serves many signatures: a token from the
+ * browser lasts too short for an index, and each new one would take another login.
+ */
+export function certifiedSigner(key: SigningKey, fulcio: string, source: IdentitySource): Signer {
+  const keyHolder = plainSigner(key)
+  let held: { certificate: string; until: number } | undefined
+  const certify = async () => {
+    const token = await source()
+    const signer = new FulcioSigner({
+      fulcioBaseURL: fulcio,
+      identityProvider: { getToken: async () => token },
+      keyHolder,
+      ...FETCH_OPTIONS,
+    })
+    // The library hands out a certificate only along with a signature.
+    const { key: issued } = await signer.sign(Buffer.alloc(0)).catch((thrown: unknown) => {
+      throw serviceFault('Fulcio', fulcio, libraryReason(thrown).replaceAll(token, '…'))
+    })
+    const certificate = issued.$case === 'x509Certificate' ? issued.certificate : ''
+    const parsed = certificateIn(certificate)
+    if (!parsed?.publicKey.equals(key.publicKey)) {
+      throw serviceFault('Fulcio', fulcio, 'answered without a certificate for our key')
+    }
+    return { certificate, until: Date.parse(parsed.validTo) - CERTIFICATE_SLACK_MS }
+  }
+  return {
+    async sign(data) {
+      if (held === undefined || held.until < Date.now()) held = await certify()
+      const { signature } = await keyHolder.sign(data)
+      return { signature, key: { $case: 'x509Certificate', certificate: held.certificate } }
+    },
+  }
+}
+
+function certificateIn(pem: string): X509Certificate | undefined {
+  try {
+    return new X509Certificate(pem)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,18 @@
+import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { forTerminal } from '#cli/common/terminal.ts'
+import { mapScalars } from '#shared/apiserver/display/data.ts'
+import { JsonDouble, stringifyJson } from '#shared/json.ts'
+
+export function yamlText(data: unknown): string {
+  return kubernetesYaml(
+    mapScalars(data, (each) => (each instanceof JsonDouble ? each.value : each)),
+  )
+}
+
+/** Indented JSON that keeps 64-bit integers and `1.0`, which `JSON.stringify` alone cannot. */
+export function jsonText(data: unknown): string {
+  const mark = crypto.randomUUID()
+  const marked = (_: string, value: unknown) =>
+    typeof value === 'bigint' || value instanceof JsonDouble ? mark + stringifyJson(value) : value
+  return `${forTerminal(JSON.stringify(data, marked, 2).replaceAll(new RegExp(`"${mark}([^"]+)"`, 'g'), '$1'))}\n`
+}

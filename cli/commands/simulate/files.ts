@@ -1,0 +1,67 @@
+import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import type { TextFile } from '#cli/files/read.ts'
+import { stringAt } from '#shared/apiserver/fields.ts'
+import { readObjects } from '#shared/apiserver/input/objects.ts'
+import type { InputFault, InputObject } from '#shared/apiserver/source.ts'
+import { HIDDEN } from './mask.ts'
+import type { SimulateOptions } from './options.ts'
+import { PathReader } from './paths.ts'
+import { unsubmittedAmong, unsubmittedNote } from './unsubmitted.ts'
+
+export type GivenObjects = Record<'manifests' | 'old' | 'cluster', InputObject[]>
+
+/** Reads the objects that the command line names. Throws `CONFIG_INVALID` with the faults of all files. */
+export async function readGiven(
+  io: Io,
+  options: SimulateOptions,
+  notes: Set<string>,
+): Promise<{ given: GivenObjects; inputs: string[]; unsubmitted: number }> {
+  const { filename, old = [], paths, with: held = [], answers, patch, body, ca } = options
+  const named = [...filename, ...old, ...paths, ...held, answers, patch, body, ca]
+  const reader = new PathReader(io, named)
+  const faults: InputFault[] = []
+  const read = (names: readonly string[]) => objectsOf(reader.read(names), faults)
+  const [manifests, stored, ofPaths] = [await read(filename), await read(old), await read(paths)]
+  const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(held))] }
+  refuseFaults(faults)
+  if (given.manifests.length === 0) throw badInput(`-f ${filename.join(', ')}: no objects`)
+  if (old.length > 0 && given.old.length === 0)
+    throw badInput(`--old ${old.join(', ')}: no objects`)
+  for (const note of reader.notes) notes.add(note)
+  if (endsWithConfiguration(given.manifests))
+    notes.add(
+      'webhooks and policies in -f do not judge the objects before them: use --with for that',
+    )
+  const unsubmitted = unsubmittedAmong(ofPaths)
+  if (unsubmitted.length > 0) notes.add(unsubmittedNote(unsubmitted))
+  return { given, inputs: [...reader.inputs], unsubmitted: unsubmitted.length }
+}
+
+/** True for `-f pod.yaml -f webhooks.yaml`, where the second `-f` is probably a mistake. */
+function endsWithConfiguration(manifests: readonly InputObject[]): boolean {
+  const configures = manifests.map(({ object }) =>
+    stringAt(object, 'apiVersion').startsWith('admissionregistration.k8s.io/'),
+  )
+  return configures.at(-1) === true && configures.includes(false)
+}
+
+async function objectsOf(
+  files: AsyncIterable<TextFile>,
+  faults: InputFault[],
+): Promise<InputObject[]> {
+  const found: InputObject[][] = []
+  for await (const { file, text } of files) {
+    // A kubectl that failed prints nothing, and an empty cluster would admit everything.
+    if (text.trim() === '') throw badInput(`${file} is empty`)
+    const read = readObjects(file, text)
+    faults.push(...(/kind\W+Secret\b/.test(text) ? read.faults.map(withoutQuote) : read.faults))
+    found.push(read.objects)
+  }
+  return found.flat()
+}
+
+/** The parser quotes what it cannot read, such as an unquoted password that starts with `*` or `!`. */
+function withoutQuote({ message, place }: InputFault): InputFault {
+  return { message: message.replace(/[*!&|>]\S+|(?<=: )".*/g, HIDDEN), place }
+}

@@ -1,0 +1,159 @@
+import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
+import { mapScalars } from '#shared/apiserver/display/data.ts'
+import { objectsAt, stringAt, withFields } from '#shared/apiserver/fields.ts'
+import { LAST_APPLIED } from '#shared/apiserver/merge/last-applied.ts'
+import { parseLeniently } from '#shared/apiserver/webhooks/go-json.ts'
+import {
+  goJsonString,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  stringifyJson,
+} from '#shared/json.ts'
+
+export const HIDDEN = '(hidden)'
+
+/** Shorter values are hidden only where they stand alone, or `1` would garble every number. */
+const MIN_EMBEDDED_CHARS = 6
+
+/** A value that may well be a word or a number of any sentence. */
+const ORDINARY = /^([A-Z]?[a-z]{1,12}|.{1,3})$/
+
+/** A token in the path of one of our webhooks, also where the text was cut off in it. */
+const TOKEN_IN_PATH = /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?ivpol\/|\/image-review)|[a-z0-9]+(?=…))/g
+
+/** Replaces the scalars below the fields of a Secret that hold its values. `path` leads to `value`. */
+export function mapSecretValues(
+  value: JsonValue,
+  path: string,
+  replace: (text: string, path: string) => string,
+): JsonValue {
+  if (Array.isArray(value)) return value.map((item) => mapSecretValues(item, path, replace))
+  if (isJsonObject(value)) {
+    return Object.fromEntries(
+      Object.entries(value).map(([key, member]) => [
+        key,
+        mapSecretValues(member, `${path}/${key}`, replace),
+      ]),
+    )
+  }
+  if (!isSecretPath(path) || value === null || value === '') return value
+  return replace(typeof value === 'string' ? value : stringifyJson(value), path)
+}
+
+/** Listing what is public also covers a misspelled `stringdata`. */
+export function isSecretPath(path: string): boolean {
+  return (
+    !/^\/?(apiVersion|kind|type|immutable|metadata)\b/.test(path) ||
+    path.replace('~1', '/').includes(LAST_APPLIED)
+  )
+}
+
+/** Where a Secret's value can stand by chance. Hiding it there would only give it away. */
+export interface PublicTexts {
+  /** Of objects, namespaces, webhooks and policies. */
+  names: readonly string[]
+  /** Strings that the client or the API server has put into the object. */
+  fields?: readonly string[]
+  /** Parts of the API server's messages. */
+  phrases?: readonly string[]
+}
+
+/** Hides cluster tokens and Secret values in what is shown of one request. */
+export class Mask {
+  /** True if the request is about a Secret. */
+  readonly isSecret: boolean
+  /** Longest first, since one may contain another. */
+  readonly #spellings: readonly string[]
+  /** Those that no text has by chance. */
+  readonly #unmistakable: readonly string[]
+  readonly #fields: ReadonlySet<string>
+  readonly #phrases: readonly string[]
+  readonly #numbers = new Map<string, number>()
+
+  constructor(
+    values: readonly string[],
+    { names, fields = [], phrases = [] }: PublicTexts,
+    isSecret = false,
+  ) {
+    this.isSecret = isSecret
+    this.#spellings = [...new Set(values.flatMap(spellingsOf))]
+      .filter(Boolean)
+      .sort((a, b) => b.length - a.length)
+    this.#unmistakable = this.#spellings.filter(
+      (each) => !ORDINARY.test(each) && !names.some((name) => name.includes(each)),
+    )
+    this.#fields = new Set([...names, ...fields])
+    this.#phrases = [...new Set([HIDDEN, ...phrases])]
+  }
+
+  /** For a text that may quote a Secret: the words of a webhook, a policy or a decoder. */
+  readonly text = (text: string): string => this.#hide(text, this.#spellings)
+
+  /** For our own sentences, and for what was written without knowing the Secret. */
+  readonly ownText = (text: string): string => this.#hide(text, this.#unmistakable)
+
+  #hide(text: string, secrets: readonly string[]): string {
+    if (/^\(hidden-\d+\)$/.test(text)) return text
+    return secrets.reduce(
+      (rest, secret) => without(rest, secret, this.#phrases),
+      text.replace(TOKEN_IN_PATH, `$1${HIDDEN}`),
+    )
+  }
+
+  /** Masks every string of plain data. */
+  texts<Data>(data: Data): Data {
+    const shown = (text: string) => (this.#fields.has(text) ? this.ownText(text) : this.text(text))
+    // Strings become strings, so the shape stays.
+    return mapScalars(data, (each) => (typeof each === 'string' ? shown(each) : each)) as Data
+  }
+
+  /** A part of the request's object. Equal values get equal numbers, so a diff still shows changes. */
+  value(value: JsonValue, path = ''): JsonValue {
+    if (!this.isSecret) return this.texts(value)
+    const numbered = mapSecretValues(value, path, (text) => {
+      if (!this.#numbers.has(text)) this.#numbers.set(text, this.#numbers.size + 1)
+      return `(hidden-${this.#numbers.get(text)})`
+    })
+    return this.texts(numbered)
+  }
+
+  /** A recorded answer. What its patch writes into a Secret stays base64, so that it replays. */
+  answer({ patch, ...rest }: ScriptedAnswer): ScriptedAnswer {
+    if (!this.isSecret || typeof patch !== 'string') return this.texts(withFields(rest, { patch }))
+    const parsed = parseLeniently(patch)
+    const operations = 'value' in parsed && Array.isArray(parsed.value) && objectsAt(parsed.value)
+    return {
+      ...this.texts(rest),
+      patch: operations ? operations.map((each) => this.#operation(each)) : HIDDEN,
+    }
+  }
+
+  #operation(operation: JsonObject): JsonObject {
+    const { value } = operation
+    if (value === undefined) return operation
+    return {
+      ...operation,
+      value: this.texts(mapSecretValues(value, stringAt(operation, 'path'), () => btoa(HIDDEN))),
+    }
+  }
+}
+
+/** As it is, in JSON, and in JSON that a message quotes. */
+function spellingsOf(value: string): string[] {
+  const escaped = (text: string) => JSON.stringify(text).slice(1, -1)
+  const inJson = [escaped(value), goJsonString(value).slice(1, -1)]
+  return [value.trim(), ...inJson, ...inJson.map(escaped)]
+}
+
+function without(text: string, secret: string, phrases: readonly string[]): string {
+  if (!text.includes(secret)) return text
+  const kept = phrases.filter((phrase) => phrase.includes(secret))
+  return text.replaceAll(secret, (found, at: number) => {
+    const end = at + found.length
+    const isEmbedded = /[\w-]/.test(text.charAt(at - 1) + text.charAt(end))
+    const covers = (phrase: string) =>
+      text.slice(Math.max(0, end - phrase.length), at + phrase.length).includes(phrase)
+    return (found.length < MIN_EMBEDDED_CHARS && isEmbedded) || kept.some(covers) ? found : HIDDEN
+  })
+}

@@ -1,0 +1,94 @@
+import { badInput, suggestion } from '#cli/common/faults.ts'
+import { httpsAnswerer } from '#cli/emulators/apiserver/https.ts'
+import type { Answerer, HookCall, HookReply } from '#shared/apiserver/answerer.ts'
+import type { ClusterState } from '#shared/apiserver/context.ts'
+import { objectAt } from '#shared/apiserver/fields.ts'
+import { isJsonObject } from '#shared/json.ts'
+import { readCaBundle } from '../webhooks/ca.ts'
+import { type GivenHook, serviceAt } from './hooks.ts'
+import type { SimulateOptions } from './options.ts'
+
+/** Calls real webhooks, as far as the options allow. */
+export interface WebhookNetwork {
+  answer: Answerer
+  /** Says what the cluster holds for the calls that follow. */
+  use(cluster: ClusterState): void
+  isForwarded(call: HookCall): boolean
+  close(): void
+}
+
+/** Throws `CONFIG_INVALID` for a `--service` or `--ca` that cannot be used. */
+export async function webhookNetwork(
+  options: SimulateOptions,
+  hooks: readonly GivenHook[],
+  notes: Set<string>,
+): Promise<WebhookNetwork> {
+  const forwards = new Map(options.service?.map((text) => forwardOf(text, hooks)))
+  const forwardTo = (url: string) => forwards.get(serviceAt(url)?.service ?? '')
+  const ca = options.ca === undefined ? undefined : await readCaBundle(options.ca, Date.now())
+  const https = httpsAnswerer({ connectTo: ({ href }) => forwardTo(href) })
+  let cluster: ClusterState | undefined
+  const answer: Answerer = async (call) => {
+    const forward = forwardTo(call.url)
+    const { service } = serviceAt(call.url) ?? {}
+    if (!forward && (call.isService || service)) return serviceReply(service, cluster)
+    if (options.offline && !forward) return unasked('--offline forbids calling its URL')
+    const sent = withoutSideEffects(call)
+    if (sent === undefined)
+      return unasked(`with sideEffects ${call.sideEffects}, a call could change something`)
+    const reply = await https.answer(forward && ca ? { ...sent, caBundle: ca.base64 } : sent)
+    const isUnreached = reply.type === 'failure' && reply.message.startsWith('dial ')
+    // A port-forward that is not running says nothing about the webhook.
+    if (forward && isUnreached) return unasked(`--service ${service}: ${reply.message}`)
+    if (sent !== call && !isUnreached)
+      notes.add(`${call.webhook} was sent dryRun: true, so that the call has no side effects`)
+    if (isUnreached || reply.type === 'timeout')
+      notes.add(`${call.webhook} did not answer this machine; the API server may still reach it`)
+    return reply
+  }
+  const use = (state: ClusterState) => {
+    cluster = state
+  }
+  return { answer, use, isForwarded: ({ url }) => forwardTo(url) !== undefined, close: https.close }
+}
+
+/** Every cluster has the Service `kubernetes`, so it tells whether Services were given at all. */
+function serviceReply(service: string | undefined, cluster: ClusterState | undefined): HookReply {
+  const services = { group: '', resource: 'services' }
+  const [namespace = '', name] = service?.split('/') ?? []
+  const isKnown = cluster?.isComplete && cluster.get(services, 'default', 'kubernetes')
+  if (name && isKnown && !cluster.get(services, namespace, name)) {
+    return { by: 'not called', type: 'failure', message: `service "${name}" not found`, ms: 0 }
+  }
+  return unasked('its Service can be reached only inside the cluster')
+}
+
+function unasked(reason: string): HookReply {
+  return { by: 'nobody', type: 'unknown', reason }
+}
+
+/** Undefined if the webhook does not promise to honour a dry run. */
+function withoutSideEffects(call: HookCall): HookCall | undefined {
+  const { sideEffects, review } = call
+  if (sideEffects === 'None') return call
+  if (sideEffects !== 'NoneOnDryRun') return undefined
+  const request = objectAt(review, 'request')
+  if (review === undefined || request.dryRun === true) return call
+  const options = isJsonObject(request.options) ? { ...request.options, dryRun: ['All'] } : null
+  return { ...call, review: { ...review, request: { ...request, dryRun: true, options } } }
+}
+
+function forwardOf(
+  text: string,
+  hooks: readonly GivenHook[],
+): [service: string, address: { host: string; port: number }] {
+  const [, service, address] = /^([^/=]+\/[^/=]+)=(?:https:\/\/)?([^/@?#]+)\/?$/.exec(text) ?? []
+  if (service === undefined || !URL.canParse(`https://${address}`)) {
+    throw badInput('--service: expected namespace/name=https://host:port, without a path')
+  }
+  const known = hooks.flatMap((hook) => hook.service ?? [])
+  if (!known.includes(service))
+    throw badInput(`--service: no webhook calls ${service}${suggestion(service, known)}`)
+  const { hostname, port } = new URL(`https://${address}`)
+  return [service, { host: hostname, port: Number(port || 443) }]
+}

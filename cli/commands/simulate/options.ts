@@ -1,0 +1,52 @@
+import type { Format, Io } from '#cli/common/io.ts'
+import type { Secrecy } from './secrecy.ts'
+
+/** The command line of `simulate`, as it was typed. */
+export interface SimulateOptions {
+  filename: string[]
+  paths: string[]
+  with?: string[]
+  complete?: true
+  kubernetes?: string
+
+  namespace?: string
+  user?: string
+  group?: string[]
+  operation?: string
+  old?: string[]
+  subresource?: string
+  patch?: string
+  patchType?: 'strategic' | 'merge' | 'json' | 'apply'
+  body?: string
+  all?: true
+  dryRun?: true
+  validate: 'strict' | 'warn' | 'ignore' | 'true' | 'false'
+  timeout?: string
+  controllers: boolean
+
+  config?: string
+  cluster?: string
+  project: boolean
+  bundles?: string
+  registry?: string
+
+  answer?: string[]
+  answers?: string
+  service?: string[]
+  ca?: string
+  offline?: boolean
+  record?: string
+
+  output: Format
+  html?: string
+  verbose?: true
+}
+
+/** What the parts of one run share. */
+export interface SimulateSession {
+  io: Io
+  options: SimulateOptions
+  /** Who answered, and where that differs from a cluster. Printed with the result. */
+  notes: Set<string>
+  secrecy: Secrecy
+}

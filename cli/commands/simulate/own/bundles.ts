@@ -1,0 +1,97 @@
+import { rmSync } from 'node:fs'
+import { cp, mkdtemp, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { runInNewContext } from 'node:vm'
+import { badInput } from '#cli/common/faults.ts'
+import { readTextIfThere } from '#cli/files/read.ts'
+import { lendFetch } from '#functions/adapters/network-node.ts'
+import {
+  type Deployment,
+  formatDeployment,
+  parseDeployment,
+} from '#functions/deployment/deployment.ts'
+import type { App } from '#functions/door/exchange.ts'
+import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { functionUrl } from '../../demo/function-url.ts'
+import { lendProcess } from '../../demo/lambda-process.ts'
+
+/** The app of each phase. */
+export type PhaseApps = Record<Phase, App> & { close(): void }
+
+const ENTRY = 'index.mjs'
+
+/** The config and policies that the bundles in a folder were built with. Throws `CONFIG_INVALID`. */
+export async function builtDeployment(folder: string): Promise<Deployment> {
+  const mutate = await readEntry(folder, 'mutate')
+  const validate = await readEntry(folder, 'validate')
+  if (mutate.literal !== validate.literal)
+    throw badInput(`--bundles ${folder}: mutate and validate are from different builds`)
+  // The literal has JavaScript's escapes, and comes from code that is about to be run anyway.
+  return parseDeployment(String(runInNewContext(mutate.literal)))
+}
+
+/** The code of an entry, split around the string literal that holds its deployment. */
+async function readEntry(folder: string, phase: Phase) {
+  const file = path.join(folder, 'lambda', phase, ENTRY)
+  const code = (await readTextIfThere(file)) ?? ''
+  const start = code.search(/['"`]\{\\?"config\\?":/)
+  let end = start + 1
+  while (end < code.length && code[end] !== code[start]) end += code[end] === '\\' ? 2 : 1
+  if (start < 0 || end >= code.length)
+    throw badInput(
+      `--bundles: no function bundle at ${file}; name the --out folder of countersign build`,
+    )
+  return {
+    before: code.slice(0, start),
+    literal: code.slice(start, end + 1),
+    after: code.slice(end + 1),
+  }
+}
+
+/**
+ * Runs copies of the Lambda bundles with `deployment` in place of their own. They take their
+ * variables and their `fetch` from the process, so both are replaced until `close`.
+ */
+export async function startBundles(
+  folder: string,
+  deployment: Deployment,
+  ports: { env: NodeJS.ProcessEnv; fetch: FetchPort },
+): Promise<PhaseApps> {
+  const copies = await mkdtemp(path.join(tmpdir(), 'countersign-simulate-'))
+  const lent = lendProcess(ports.env)
+  const quietly = <T>(work: () => T) => lent.run(() => undefined, work)
+  const { fetch } = globalThis
+  // Bundles of earlier releases call the global one, and use as much of it as a FetchPort has.
+  globalThis.fetch = ports.fetch as typeof fetch
+  lendFetch(ports.fetch)
+  const close = () => {
+    globalThis.fetch = fetch
+    lendFetch(undefined)
+    lent.restore()
+    rmSync(copies, { recursive: true, force: true })
+  }
+  const start = async (phase: Phase) => {
+    const { before, after } = await readEntry(folder, phase)
+    const entry = path.join(copies, phase, ENTRY)
+    // Through a copied link, the next line would overwrite the real bundle.
+    await cp(path.join(folder, 'lambda', phase), path.dirname(entry), {
+      recursive: true,
+      dereference: true,
+    })
+    await writeFile(entry, before + JSON.stringify(formatDeployment(deployment)) + after)
+    const { handler }: { handler: LambdaHandler } = await quietly(
+      () => import(pathToFileURL(entry).href),
+    )
+    return functionUrl((event) => quietly(() => handler(event, {})))
+  }
+  try {
+    return { mutate: await start('mutate'), validate: await start('validate'), close }
+  } catch (thrown) {
+    close()
+    throw thrown
+  }
+}

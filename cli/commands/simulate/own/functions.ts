@@ -1,0 +1,113 @@
+import { badInput } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import { isThere } from '#cli/files/write.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { trustingFetch } from '#functions/adapters/network-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { ALL_FLOWS } from '#functions/apps/all.ts'
+import { compose } from '#functions/apps/compose.ts'
+import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import type { Answerer } from '#shared/apiserver/answerer.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { layoutFetch } from '../../test/layouts.ts'
+import { NO_FETCH, projectClients } from '../../test/live.ts'
+import { ownRoute } from '../hooks.ts'
+import type { SimulateSession } from '../options.ts'
+import { type PhaseApps, startBundles } from './bundles.ts'
+import { LOCAL_SERVER, LOCAL_TOKEN, localDeployment, localVariables } from './local.ts'
+import { ClusterLookups } from './lookups.ts'
+import { undecidedIfUnasked } from './offline.ts'
+import type { SimulatedProject } from './project.ts'
+
+interface OwnFunctions {
+  answer: Answerer
+  lookups: ClusterLookups
+  close(): void
+}
+
+interface FunctionPorts {
+  env: Io['env']
+  fetch: FetchPort
+}
+
+/** Starts Countersign's functions in this process, from source or from `--bundles`. */
+export async function startFunctions(
+  project: SimulatedProject,
+  session: SimulateSession,
+): Promise<OwnFunctions> {
+  const { bundles, offline } = session.options
+  const deployment = await localDeployment(project.deployment, project.cluster)
+  const lookups = new ClusterLookups(capitalizedWords(deployment), session)
+  const outside = await outsideFetch(session)
+  const ports: FunctionPorts = {
+    env: { ...session.io.env, ...localVariables() },
+    fetch: async (url, init) =>
+      url.startsWith(`${LOCAL_SERVER}/`) ? lookups.answer(new URL(url)) : outside(url, init),
+  }
+  const apps = await (bundles === undefined
+    ? composed(deployment, project, ports, session)
+    : startBundles(bundles, deployment, ports))
+  const by = bundles === undefined ? 'in process' : 'bundle'
+  const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
+  const answer = answererOf(apps, base, by)
+  return { answer: offline ? undecidedIfUnasked(answer) : answer, lookups, close: apps.close }
+}
+
+/** Among them is every kind that a policy names. */
+function capitalizedWords(deployment: Deployment): string[] {
+  return [...new Set(formatDeployment(deployment).match(/\b[A-Z]\w+/g))]
+}
+
+async function outsideFetch({
+  options: { offline, registry },
+  notes,
+}: SimulateSession): Promise<FetchPort> {
+  const refused: FetchPort = (url, init) => {
+    notes.add(`--offline: ${new URL(url).host} was not asked, so its images were not verified`)
+    return NO_FETCH(url, init)
+  }
+  const network: FetchPort = offline ? refused : globalThis.fetch
+  if (registry === undefined) return network
+  if (!(await isThere(registry))) throw badInput(`--registry ${registry}: no such folder`)
+  return layoutFetch(registry, network)
+}
+
+async function composed(
+  deployment: Deployment,
+  { isConfigured }: SimulatedProject,
+  ports: FunctionPorts,
+  { options: { offline = false, registry }, notes }: SimulateSession,
+): Promise<PhaseApps> {
+  const clients = await projectClients(
+    { ...ports, config: deployment.config, offline, layouts: registry },
+    isConfigured,
+  )
+  for (const note of clients.notes) notes.add(note)
+  const platform: Platform = {
+    ...ports,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+    trustingFetch: offline ? async () => ports.fetch : trustingFetch,
+  }
+  const app = compose(deployment, platform, ALL_FLOWS, async () => ({
+    createLive: () => clients.live,
+  }))
+  return { mutate: app, validate: app, close: () => undefined }
+}
+
+function answererOf(apps: PhaseApps, base: string, by: string): Answerer {
+  return async ({ url, phase, review = {} }) => {
+    const started = performance.now()
+    const path = `${base}${ownRoute(url)?.rest}`
+    const reply = await apps[phase].answer({
+      method: 'POST',
+      url: new URL(path, 'https://functions').href,
+      header: (name) => (name === 'content-type' ? 'application/json' : undefined),
+      body: stringifyJson(review),
+    })
+    return { by, type: 'response', ...reply, ms: performance.now() - started }
+  }
+}

@@ -1,0 +1,38 @@
+import { hashOf } from '#cli/common/token.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { hashed } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { toBase64 } from '#shared/bytes.ts'
+
+/** The functions of a simulation listen nowhere, so their token need not be secret. */
+export const LOCAL_TOKEN = 'token'
+/** Requests to this API server are answered from the given objects. */
+export const LOCAL_SERVER = 'https://simulated-cluster.invalid'
+const KEY_VARIABLE = 'COUNTERSIGN_SIMULATION_KEY'
+
+/** A sealing key for one run, so that no seal of a simulation is valid in a cluster. */
+export function localVariables(): Record<string, string> {
+  return { [KEY_VARIABLE]: toBase64(crypto.getRandomValues(new Uint8Array(32))) }
+}
+
+/**
+ * A deployment that decides as the real one does, but asks its caller for no credentials, delivers
+ * no events and follows no policy bundle.
+ */
+export async function localDeployment(
+  { config, policies }: Deployment,
+  cluster: ClusterConfig,
+): Promise<Deployment> {
+  const { events: _events, policyBundle: _bundle, ...kept } = config
+  const { bearer: _bearer, mtls: _mtls, cidrs: _cidrs, ...caller } = cluster
+  const api = { server: LOCAL_SERVER, tokenEnv: KEY_VARIABLE }
+  const local: Config = {
+    ...kept,
+    outcomes: {
+      ...config.outcomes,
+      key: { kind: 'secrets', secrets: [{ id: 'simulated', env: KEY_VARIABLE }] },
+    },
+    clusters: [{ ...caller, api, tokens: [await hashOf(LOCAL_TOKEN)] }],
+  }
+  return hashed(local, policies)
+}

@@ -1,0 +1,56 @@
+import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import type { TextFile } from '#cli/files/read.ts'
+import { identityOf } from '#shared/apiserver/input/cluster.ts'
+import { compileImagePolicies } from '#shared/apiserver/input/image-policies.ts'
+import { isImagePolicy, readObjects } from '#shared/apiserver/input/objects.ts'
+import type { InputObject } from '#shared/apiserver/source.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import type { GivenObjects } from '../files.ts'
+
+/** Throws `CONFIG_INVALID` if nothing is left to submit. */
+export function withoutImagePolicies({ manifests, old, cluster }: GivenObjects): GivenObjects {
+  if (manifests.every(isImagePolicy))
+    throw badInput('-f has only image policies: add an object to try them on')
+  const others = (objects: InputObject[]) => objects.filter((each) => !isImagePolicy(each))
+  return { manifests: others(manifests), old: others(old), cluster: others(cluster) }
+}
+
+/**
+ * Compiles the given policies together with those of the files, so that exceptions apply across
+ * both. Of two with one name, the one given last counts. Throws `CONFIG_INVALID`.
+ */
+export async function compileTogether(
+  files: readonly TextFile[],
+  given: readonly InputObject[],
+  options: LoadOptions,
+): Promise<readonly CompiledPolicy[]> {
+  const own = files
+    .flatMap(({ file, text }) => readObjects(file, text).objects)
+    .filter(isImagePolicy)
+  const byIdentity = new Map([...own, ...given].map((each) => [identityOf(each.object), each]))
+  const { policies, faults } = await compileImagePolicies([...byIdentity.values()], options)
+  refuseFaults(faults)
+  return policies
+}
+
+/** Generated webhooks stand in no file, so their steps point at the policy that they speak for. */
+export function withPolicyPlaces(
+  simulation: Simulation,
+  policies: readonly CompiledPolicy[],
+): Simulation {
+  const { request, result } = simulation
+  const inScope = policies.filter(
+    ({ namespace = request.namespace }) => namespace === request.namespace,
+  )
+  const steps = result.steps.map((step) => {
+    if (step.place !== undefined || !step.stage.endsWith('webhook')) return step
+    const policy = inScope.find(
+      ({ name }) => step.reason.includes(`Policy ${name} `) || step.name.startsWith(`${name}.`),
+    )
+    const [, file, line] = /^(.+):(\d+)$/.exec(policy?.source ?? '') ?? []
+    return file === undefined ? step : { ...step, place: { file, line: Number(line), column: 1 } }
+  })
+  return { ...simulation, result: { ...result, steps } }
+}

@@ -1,0 +1,145 @@
+import { clusterNamed, loadDeployment } from '#cli/common/deployment.ts'
+import { badInput } from '#cli/common/faults.ts'
+import { hashOf, isGeneratedToken } from '#cli/common/token.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { readPolicyFiles, type TellNote } from '#cli/config/policy-files.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { hashed } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { objectAt } from '#shared/apiserver/fields.ts'
+import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
+import type { InputObject } from '#shared/apiserver/source.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { parseJson } from '#shared/json.ts'
+import { defaultWebhooks } from '../../webhooks/setup.ts'
+import { targetOf } from '../../webhooks/target.ts'
+import { minorOf } from '../../webhooks/version.ts'
+import { hooksAmong } from '../hooks.ts'
+import type { SimulateSession } from '../options.ts'
+import { builtDeployment } from './bundles.ts'
+import { LOCAL_TOKEN } from './local.ts'
+import { compileTogether } from './policies.ts'
+import { bareConfig, granting } from './settings.ts'
+
+/** Countersign's part in a simulation. */
+export interface SimulatedProject {
+  deployment: Deployment
+  cluster: ClusterConfig
+  /** False if there is no config, only image policies among the inputs. */
+  isConfigured: boolean
+  /** True if the given webhooks carry a token that the config does not know. */
+  hasForeignToken: boolean
+  /** Empty if the inputs have our webhooks already. */
+  configurations: InputObject[]
+}
+
+/** Undefined without a config, bundles or image policies. Throws `CONFIG_INVALID` and `POLICY_INVALID`. */
+export async function readProject(
+  objects: readonly InputObject[],
+  session: SimulateSession,
+): Promise<SimulatedProject | undefined> {
+  const { options, notes } = session
+  const given = objects.filter(isImagePolicy)
+  const source = options.bundles ?? options.config
+  if (source === undefined && given.length === 0) return undefined
+  const deployment = await (source === undefined
+    ? bareDeployment(given, session)
+    : deploymentAt(source, given, session))
+  const applied = hooksAmong(objects).find(({ own }) => own)?.own
+  const { config } = deployment
+  const named = options.cluster ?? (source && applied?.cluster)
+  if (named && !options.cluster && !config.clusters.some(({ name }) => name === named)) {
+    throw badInput(
+      `the given webhooks are those of cluster ${named}, which ${source} does not have: choose one with --cluster, or use --no-project`,
+    )
+  }
+  const cluster = granting(
+    given,
+    clusterNamed(config, named ?? config.clusters[0]?.name ?? '', source ?? ''),
+    options.namespace,
+  )
+  const origin =
+    source === undefined ? 'the given image policies' : `cluster ${cluster.name} of ${source}`
+  notes.add(
+    `Countersign's webhooks are ${applied ? 'as given, and' : 'generated and'} answered here for ${origin}`,
+  )
+  const hasForeignToken = Boolean(
+    source && applied && (await isForeignToken(applied.token, cluster)),
+  )
+  if (hasForeignToken) {
+    notes.add(
+      `the token in the given webhooks is not one of ${origin}, so the functions answer 404`,
+    )
+  }
+  const configurations = applied ? [] : await generated(deployment, cluster, session)
+  return {
+    deployment,
+    cluster,
+    isConfigured: source !== undefined,
+    hasForeignToken,
+    configurations,
+  }
+}
+
+async function deploymentAt(
+  source: string,
+  given: readonly InputObject[],
+  { options, notes }: SimulateSession,
+): Promise<Deployment> {
+  if (options.bundles !== undefined) {
+    if (given.length > 0)
+      throw badInput('--bundles have their image policies built in: leave out the given ones')
+    return builtDeployment(source)
+  }
+  const tell: TellNote = ({ file, message }) => notes.add(`${file} ${message}`)
+  const { deployment, policies: folder } = await loadDeployment(source, tell)
+  if (given.length === 0) return deployment
+  const { config, policyOptions } = await readConfig(source)
+  const defaultNamespace = options.namespace ?? 'default'
+  return hashed(
+    config,
+    await compileTogether(await readPolicyFiles(folder, tell), given, {
+      ...policyOptions,
+      defaultNamespace,
+    }),
+  )
+}
+
+async function bareDeployment(
+  given: readonly InputObject[],
+  { io, options }: SimulateSession,
+): Promise<Deployment> {
+  const { config, policyOptions } = await bareConfig(io.env)
+  const defaultNamespace = options.namespace ?? 'default'
+  return hashed(config, await compileTogether([], given, { ...policyOptions, defaultNamespace }))
+}
+
+/** False for a placeholder. */
+async function isForeignToken(token: string, { tokens }: ClusterConfig): Promise<boolean> {
+  return isGeneratedToken(token) && !tokens.includes(await hashOf(token))
+}
+
+async function generated(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  { options }: SimulateSession,
+): Promise<InputObject[]> {
+  const endpoints = endpointsOf(endpointOf(deployment.config, cluster))
+  const target = targetOf({}, endpoints, `/v1/${cluster.name}/${LOCAL_TOKEN}`)
+  const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
+  const { mutating, validating, faults } = await defaultWebhooks(deployment, cluster, {
+    target,
+    ...(minor && { minor }),
+  })
+  if (faults.length > 0) {
+    throw new AdmissionError(
+      'CONFIG_INVALID',
+      'the API server would refuse the generated webhooks',
+      { faults },
+    )
+  }
+  return [mutating, validating].map((configuration) => ({
+    object: objectAt(parseJson(JSON.stringify(configuration))),
+  }))
+}

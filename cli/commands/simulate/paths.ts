@@ -1,0 +1,91 @@
+import { createReadStream } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import path from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
+import { badInput } from '#cli/common/faults.ts'
+import { MANIFEST_NAME, readInput, refuseStdinTwice } from '#cli/common/input.ts'
+import type { Io } from '#cli/common/io.ts'
+import type { TextFile } from '#cli/files/read.ts'
+import { filesBelow, type WalkOptions } from '#cli/files/walk.ts'
+import { KIB } from '#shared/limits/units.ts'
+
+/** The first line of what `--record` writes. */
+export const RECORDING_HEADER = '# Replay with: countersign simulate --answers\n'
+
+/** Enough to get past a licence header. */
+const PEEKED_BYTES = 4 * KIB
+
+/** Turns the paths of one command line into texts: files, folders and `-`. */
+export class PathReader {
+  /** Every file that was named or taken from a folder, by its absolute path. */
+  readonly inputs: Set<string>
+  readonly #io: Io
+  readonly #skipped = new Set<string>()
+  readonly #misnamed = new Set<string>()
+
+  /** A folder does not bring in a `named` file again: in `-f pod.yaml .`, the Pod is not stored yet. */
+  constructor(io: Io, named: readonly (string | undefined)[]) {
+    this.#io = io
+    refuseStdinTwice(named)
+    this.inputs = new Set(named.flatMap((file) => (file ? [path.resolve(file)] : [])))
+  }
+
+  /** What the folders held besides. */
+  get notes(): string[] {
+    const reasons = {
+      'they are not manifests': this.#skipped,
+      'only .yaml, .yml and .json files are read from a folder': this.#misnamed,
+    }
+    return Object.entries(reasons).flatMap(([reason, files]) =>
+      files.size > 0 ? `left out, since ${reason}: ${[...files].join(', ')}` : [],
+    )
+  }
+
+  /** Throws `CONFIG_INVALID`. */
+  async *read(paths: readonly string[]): AsyncGenerator<TextFile> {
+    for (const each of paths) {
+      const isFolder = (await stat(each).catch(() => undefined))?.isDirectory()
+      if (isFolder) yield* this.#folder(each)
+      else yield await readInput(this.#io, each)
+    }
+  }
+
+  async *#folder(folder: string): AsyncGenerator<TextFile> {
+    const files = await filesBelow(folder, WALK)
+    if (!files.some((file) => MANIFEST_NAME.test(file)))
+      throw badInput(`${folder} has no .yaml, .yml or .json file`)
+    for (const file of files.filter((each) => !this.inputs.has(path.resolve(each)))) {
+      if (MANIFEST_NAME.test(file)) yield* this.#ifManifest(file)
+      else if (await startsLikeManifest(file)) this.#misnamed.add(file)
+    }
+  }
+
+  async *#ifManifest(file: string): AsyncGenerator<TextFile> {
+    const input = await readInput(this.#io, file)
+    if (input.text.startsWith(RECORDING_HEADER)) return
+    this.inputs.add(path.resolve(file))
+    if (isManifest(input)) yield input
+    else this.#skipped.add(file)
+  }
+}
+
+/** Folders also hold the settings of tools. A damaged manifest must still count, and be reported. */
+function isManifest({ file, text }: TextFile): boolean {
+  const isForTool = /^(kustomization|Chart|kyverno-test)\./.test(path.basename(file))
+  return !isForTool && /apiVersion|^kind:/im.test(text)
+}
+
+async function startsLikeManifest(file: string): Promise<boolean> {
+  const found = await stat(file).catch(() => undefined)
+  if (!found?.isFile() || file.endsWith('.md')) return false
+  const start = await textOf(createReadStream(file, { end: PEEKED_BYTES })).catch(() => '')
+  // Without its zero bytes and its byte order mark, UTF-16 reads as ASCII.
+  return /^(apiVersion|[ {]*"apiVersion"):/m.test(start.replaceAll(/[^\n -~]/g, ''))
+}
+
+/** Links to folders are not followed, since they would submit an object twice. */
+const WALK: WalkOptions = {
+  skips: (entry) => entry.name.startsWith('.') || entry.name === 'node_modules' || entry.isFIFO(),
+  followsLinks: false,
+  code: 'CONFIG_INVALID',
+}

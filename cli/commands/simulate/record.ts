@@ -1,0 +1,97 @@
+import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
+import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
+import { objectAt, stringAt, withFields } from '#shared/apiserver/fields.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import { parseLeniently, withoutByteOrderMark } from '#shared/apiserver/webhooks/go-json.ts'
+import { fromBase64 } from '#shared/bytes.ts'
+import { isJsonObject, type JsonObject } from '#shared/json.ts'
+import { yamlText } from './data.ts'
+import { RECORDING_HEADER } from './paths.ts'
+import type { Secrecy } from './secrecy.ts'
+
+type Answered = Extract<HookReply, { type: 'response' }>
+
+/** The only headers that the API server reads. Others could hold cookies. */
+const HEADERS = ['content-type', 'location', 'retry-after']
+
+/** An answers file that makes every webhook answer as it did. */
+export function recordingOf(simulations: readonly Simulation[], secrecy: Secrecy): string {
+  const scripts = new Map<string, ScriptedAnswer[]>()
+  // Answers are used in turn, and controllers act only after all manifests are submitted.
+  const played = [
+    ...simulations.filter(({ owner }) => !owner),
+    ...simulations.filter(({ owner }) => owner),
+  ]
+  for (const simulation of played) {
+    const mask = secrecy.maskFor(simulation)
+    for (const { call, reply } of simulation.result.steps.flatMap(
+      (step) => step.call?.exchanges ?? [],
+    )) {
+      if (reply.type === 'unknown') continue
+      const script = scripts.get(call.webhook) ?? []
+      script.push(mask.answer(withFields(answerOf(call, reply), { touch: reply.concurrentChange })))
+      scripts.set(call.webhook, script)
+    }
+  }
+  return RECORDING_HEADER + yamlText(Object.fromEntries(scripts))
+}
+
+function answerOf(call: HookCall, reply: Exclude<HookReply, { type: 'unknown' }>): ScriptedAnswer {
+  if (reply.type === 'timeout') return { hang: true }
+  const answer =
+    reply.type === 'failure'
+      ? { error: reply.message }
+      : (reviewAnswer(call, reply) ?? httpAnswer(reply))
+  return withFields(answer, { delaySeconds: Math.round(reply.ms) / 1000 || undefined })
+}
+
+function httpAnswer({ status, headers, body }: Answered): ScriptedAnswer {
+  const kept = Object.entries(headers).filter(([name]) => HEADERS.includes(name))
+  return { http: { status, headers: Object.fromEntries(kept), body } }
+}
+
+/** Leaves out what echoes the request, since its uid will be another. Undefined if this is no review. */
+function reviewAnswer({ review }: HookCall, reply: Answered): ScriptedAnswer | undefined {
+  const parsed = parseLeniently(withoutByteOrderMark(reply.body))
+  const {
+    apiVersion = null,
+    kind = null,
+    response,
+  } = 'value' in parsed ? objectAt(parsed.value) : {}
+  if (reply.status > 206 || !isJsonObject(response)) return undefined
+  const {
+    uid = null,
+    allowed = null,
+    status,
+    warnings,
+    auditAnnotations,
+    patch,
+    patchType,
+    ...extra
+  } = response
+  return withFields(
+    {},
+    {
+      apiVersion: apiVersion === review?.apiVersion ? undefined : apiVersion,
+      kind: kind === 'AdmissionReview' ? undefined : kind,
+      uid: uid === stringAt(review, 'request', 'uid') ? undefined : uid,
+      allowed,
+      status,
+      warnings,
+      auditAnnotations,
+      patchType,
+      ...(typeof patch === 'string' ? { patchType: patchType ?? null, ...patchOf(patch) } : {}),
+      extra: nonEmpty(withFields(extra, { patch: typeof patch === 'string' ? undefined : patch })),
+    },
+  )
+}
+
+/** As text, which keeps the form of its numbers. */
+function patchOf(base64: string): ScriptedAnswer {
+  const bytes = fromBase64(base64)
+  return bytes === undefined ? { patchBase64: base64 } : { patch: new TextDecoder().decode(bytes) }
+}
+
+function nonEmpty(object: JsonObject): JsonObject | undefined {
+  return Object.keys(object).length > 0 ? object : undefined
+}

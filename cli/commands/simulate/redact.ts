@@ -1,0 +1,112 @@
+import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
+import { fieldAt, objectAt, withMetadata } from '#shared/apiserver/fields.ts'
+import { admittedAs } from '#shared/apiserver/input/request.ts'
+import type {
+  ExpressionTrace,
+  ObjectChange,
+  StepOutcome,
+  TraceStep,
+} from '#shared/apiserver/trace.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { HIDDEN, type Mask } from './mask.ts'
+import type { Secrecy } from './secrecy.ts'
+
+/** With any other outcome, a step's reason quotes a message or an error. */
+const IN_OWN_WORDS: readonly StepOutcome[] = ['skipped', 'passed', 'changed', 'unknown']
+
+/** A simulation as every output gets it: without tokens, Secret values and what went over the wire. */
+export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
+  const mask = secrecy.maskFor(simulation)
+  const { object: sent, stored: _stored, patch: _patch, ...request } = simulation.request
+  const { result } = simulation
+  const { status, warnings, assumptions, object, oldObject } = result
+  const annotations = Object.entries(result.auditAnnotations).map(([key, value]) => [
+    key,
+    shownAnnotation(key, value, mask),
+  ])
+  return {
+    ...simulation,
+    request: {
+      ...request,
+      operation: admittedAs(simulation.request),
+      object: sent && shownObject(sent, mask),
+    },
+    result: {
+      ...result,
+      status: mask.texts(status),
+      warnings: warnings.map(mask.text),
+      assumptions: assumptions.map(mask.ownText),
+      oldObject: oldObject && shownObject(oldObject, mask),
+      object: object && shownObject(object, mask),
+      auditAnnotations: Object.fromEntries(annotations),
+      steps: result.steps.map((step) =>
+        shownStep(step, mask, mask.isSecret || secrecy.paramsOf(step).length > 0),
+      ),
+    },
+  }
+}
+
+function shownAnnotation(key: string, value: string, mask: Mask): string {
+  if (mask.isSecret && key.startsWith('patch.webhook.')) return HIDDEN
+  const namesWebhook = /^(mutation|failed-open\.\w+)\.webhook\.admission\.k8s\.io\//.test(key)
+  return namesWebhook ? value : mask.text(value)
+}
+
+/** Like kubectl, leaves out the managed fields. */
+function shownObject(object: JsonObject, mask: Mask): JsonObject {
+  const isManaged = fieldAt(object, 'metadata', 'managedFields') !== undefined
+  return objectAt(
+    mask.value(isManaged ? withMetadata(object, { managedFields: undefined }) : object),
+  )
+}
+
+function shownStep(step: TraceStep, mask: Mask, readsSecret: boolean): TraceStep {
+  const { reason, warnings, changes, expressions, call } = step
+  return {
+    ...step,
+    reason: IN_OWN_WORDS.includes(step.outcome) ? mask.ownText(reason) : mask.text(reason),
+    ...(warnings && { warnings: warnings.map(mask.text) }),
+    ...(changes && { changes: changes.map((change) => shownChange(change, mask)) }),
+    ...(expressions && {
+      expressions: expressions.map((each) => shownExpression(each, mask, readsSecret)),
+    }),
+    ...(call && {
+      call: { ...call, exchanges: call.exchanges.map((each) => shownExchange(each, mask)) },
+    }),
+  }
+}
+
+function shownChange({ path, before, after }: ObjectChange, mask: Mask): ObjectChange {
+  return {
+    path,
+    ...(before !== undefined && { before: mask.value(before, path) }),
+    ...(after !== undefined && { after: mask.value(after, path) }),
+  }
+}
+
+/** An expression can cut or recode a Secret's value, so that no search would find it. */
+function shownExpression(
+  trace: ExpressionTrace,
+  mask: Mask,
+  readsSecret: boolean,
+): ExpressionTrace {
+  const { expression, value, error } = trace
+  const isTelling = value !== undefined && value !== 'true' && value !== 'false'
+  return {
+    ...trace,
+    expression: mask.ownText(expression),
+    ...(isTelling && { value: readsSecret ? HIDDEN : mask.text(value) }),
+    ...(error !== undefined && { error: mask.text(error) }),
+  }
+}
+
+function shownExchange(
+  { call: { review: _, ...call }, reply }: { call: HookCall; reply: HookReply },
+  mask: Mask,
+) {
+  const { concurrentChange: _change, ...shown } = reply
+  if (shown.type === 'response') Object.assign(shown, { headers: {}, body: '' })
+  if (shown.type === 'failure') shown.message = mask.text(shown.message)
+  return { call: { ...call, url: mask.ownText(call.url) }, reply: shown }
+}

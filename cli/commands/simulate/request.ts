@@ -1,0 +1,55 @@
+import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import { operationOf } from '#cli/common/flags.ts'
+import { readInput } from '#cli/common/input.ts'
+import type { Io } from '#cli/common/io.ts'
+import { parseDuration } from '#functions/door/deadline.ts'
+import type { Operation } from '#shared/admission/types.ts'
+import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
+import { contradictionIn, settingsFrom } from '#shared/apiserver/input/flags.ts'
+import type { SimulationInput } from '#shared/apiserver/input/options.ts'
+import { isJsonObject, type JsonValue } from '#shared/json.ts'
+import type { SimulateOptions } from './options.ts'
+
+const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
+
+/** How the manifests are to be sent. Throws `CONFIG_INVALID` for options that contradict each other. */
+export async function requestSettings(
+  io: Io,
+  options: SimulateOptions,
+): Promise<Omit<SimulationInput, 'manifests' | 'cluster'>> {
+  const operation = operationOf(options.operation, OPERATIONS)
+  const contradiction = contradictionIn(options, operation)
+  if (contradiction !== undefined) throw badInput(contradiction)
+  if (options.ca && !options.service) throw badInput('--ca needs --service')
+  const patch = await valueGiven(io, '--patch', options.patch)
+  const body = await valueGiven(io, '--body', options.body)
+  if (body !== undefined && !isJsonObject(body)) throw badInput('--body: expected a map')
+  return {
+    ...settingsFrom({ ...options, operation, patch, body }),
+    isCollection: options.all,
+    timeoutMs: timeoutOf(options),
+  }
+}
+
+/** Like kubectl, takes a bare number for seconds and 0 for no limit. */
+function timeoutOf({ timeout = '0' }: SimulateOptions): number | undefined {
+  const ms = parseDuration(/^[\d.]+$/.test(timeout) ? `${timeout}s` : timeout)
+  if (ms !== undefined || /^0s?$/.test(timeout)) return ms
+  throw badInput(`--timeout ${timeout}: expected a duration such as 10s or 500ms`)
+}
+
+/** The JSON or YAML that follows a flag, or that of the file that it names. */
+async function valueGiven(
+  io: Io,
+  flag: string,
+  given: string | undefined,
+): Promise<JsonValue | undefined> {
+  if (given === undefined) return undefined
+  const isInline = /^\s*([[{]|$)|:\s/.test(given)
+  const { file, text } = isInline ? { file: flag, text: given } : await readInput(io, given)
+  const { documents, faults } = readInputDocuments(file, text)
+  refuseFaults(faults)
+  if (documents.length !== 1)
+    throw badInput(`${file}: expected one document, found ${documents.length}`)
+  return documents[0]?.value
+}

@@ -1,0 +1,171 @@
+import path from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { escapeOutput } from '#cli/common/terminal.ts'
+import { configIn } from '#cli/config/default-path.ts'
+import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import type { Answerer } from '#shared/apiserver/answerer.ts'
+import { type ScriptedAnswer, scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import type { ClusterState } from '#shared/apiserver/context.ts'
+import { overallVerdict, simulationData } from '#shared/apiserver/display/data.ts'
+import { simulate } from '#shared/apiserver/input/simulate.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { minorOf, versionNotes } from '../webhooks/version.ts'
+import { jsonText, yamlText } from './data.ts'
+import { readGiven } from './files.ts'
+import { hooksAmong, ownRoute } from './hooks.ts'
+import { type WebhookNetwork, webhookNetwork } from './network.ts'
+import type { SimulateOptions, SimulateSession } from './options.ts'
+import { startFunctions } from './own/functions.ts'
+import { withoutImagePolicies, withPolicyPlaces } from './own/policies.ts'
+import { readProject, type SimulatedProject } from './own/project.ts'
+import { recordingOf } from './record.ts'
+import { redacted } from './redact.ts'
+import { requestSettings } from './request.ts'
+import { readScripts } from './scripts.ts'
+import { Secrecy } from './secrecy.ts'
+import { simulationText } from './text/report.ts'
+import { printable } from './text/sheet.ts'
+
+const EXIT_CODES = { admitted: 0, refused: 1, undecided: 2 } as const
+
+export async function runSimulation(io: Io, options: SimulateOptions): Promise<ExitCode> {
+  const session: SimulateSession = { io, options, notes: new Set(), secrecy: new Secrecy() }
+  try {
+    const { simulations, faults, unsubmitted } = await play(session)
+    // An unknown kind may be due to a CRD that was refused, so refusals are still shown.
+    const verdict = overallVerdict(simulations)
+    if (faults.length === 0 || verdict === 'refused')
+      await report(simulations, unsubmitted, session)
+    refuseFaults(faults)
+    return EXIT_CODES[verdict]
+  } catch (thrown) {
+    throw thrown instanceof AdmissionError ? shownError(thrown, session.secrecy) : thrown
+  }
+}
+
+async function play(session: SimulateSession) {
+  const { io, options, notes, secrecy } = session
+  const { given, inputs, unsubmitted } = await readGiven(io, options, notes)
+  secrecy.learn(Object.values(given).flat())
+  const settings = await requestSettings(io, options)
+  const project = await readProject([...given.cluster, ...given.manifests], session)
+  await protectInputs(options, inputs, project)
+  const version = options.kubernetes ?? project?.cluster.kubernetes
+  const minor = minorOf(version)
+  for (const note of versionNotes(version)) notes.add(note)
+  const { manifests, old, cluster: held } = withoutImagePolicies(given)
+  const cluster = [...held, ...(project?.configurations ?? [])]
+  const hooks = hooksAmong([...cluster, ...old, ...manifests])
+  const scripts = await readScripts(io, options, hooks)
+  const network = await webhookNetwork(options, hooks, notes)
+  const own = project && (await startFunctions(project, session))
+  if (cluster.length === 0 && manifests.length === 1)
+    notes.add(
+      'no project and no cluster objects were given, so only the API server itself had a say',
+    )
+  const onRequest = async (state: ClusterState) => {
+    if (await isInterrupted(io.signal)) throw badInput('interrupted')
+    network.use(state)
+    own?.lookups.use(state)
+  }
+  const answer = untilAborted(answererOf(scripts, own?.answer, network), io.signal)
+  io.signal.addEventListener('abort', network.close)
+  try {
+    const input = { ...settings, manifests, old, cluster, minor, onRequest }
+    const played = await simulate(input, { answer, startedAt: Date.now(), random: Math.random })
+    if (io.signal.aborted) throw badInput('interrupted')
+    const policies = project?.deployment.policies ?? []
+    return {
+      ...played,
+      unsubmitted,
+      simulations: played.simulations.map((each) => withPolicyPlaces(each, policies)),
+    }
+  } finally {
+    network.close()
+    own?.close()
+  }
+}
+
+function protectInputs(
+  { html, record, config = configIn('.')?.file }: SimulateOptions,
+  inputs: readonly string[],
+  project: SimulatedProject | undefined,
+): Promise<void> {
+  const policies = project?.deployment.policies.map(({ source }) => source.replace(/:\d+$/, ''))
+  const absolute = (files: (string | undefined)[]) =>
+    files.flatMap((file) => (file ? path.resolve(file) : []))
+  return refuseOverwrite(
+    absolute([html, record]),
+    absolute([...inputs, config, ...(policies ?? [])]),
+  )
+}
+
+/** The most specific wins: an answer by name, a `--service`, our functions, `*`, the webhook's URL. */
+function answererOf(
+  { '*': others = [], ...named }: Record<string, ScriptedAnswer[]>,
+  own: Answerer | undefined,
+  network: WebhookNetwork,
+): Answerer {
+  const rest = scriptedAnswerer({ '*': others }, network.answer)
+  return scriptedAnswerer(named, (call) => {
+    if (network.isForwarded(call)) return network.answer(call)
+    return own && ownRoute(call.url) ? own(call) : rest(call)
+  })
+}
+
+function untilAborted(answer: Answerer, signal: AbortSignal): Answerer {
+  return async (call) =>
+    (await isInterrupted(signal)) ? { by: 'nobody', type: 'timeout' } : answer(call)
+}
+
+/** A signal is heard only between turns of the event loop, and the chain itself never waits. */
+async function isInterrupted(signal: AbortSignal): Promise<boolean> {
+  await nextTurn()
+  return signal.aborted
+}
+
+async function report(
+  simulations: readonly Simulation[],
+  unsubmitted: number,
+  session: SimulateSession,
+): Promise<void> {
+  const { io, options, secrecy } = session
+  const { output, html, record, verbose = false, complete: isComplete = false } = options
+  const notes = [...session.notes]
+  const shown = simulations.map((each) => redacted(each, secrecy))
+  await writeWhole([
+    ...(html === undefined ? [] : [{ file: html, content: await pageOf(shown, notes) }]),
+    ...(record === undefined ? [] : [{ file: record, content: recordingOf(simulations, secrecy) }]),
+  ])
+  const printed =
+    output === 'text'
+      ? simulationText(shown, notes, { ...io, verbose, unsubmitted, isComplete })
+      : (output === 'json' ? jsonText : yamlText)(simulationData(shown, notes))
+  io.out(escapeOutput(io, printed))
+}
+
+async function pageOf(
+  simulations: readonly Simulation[],
+  notes: readonly string[],
+): Promise<string> {
+  const { tracePage } = await import('../playground/page.ts')
+  return tracePage(
+    simulations.map(({ result, ...rest }) => ({
+      ...rest,
+      result: { ...result, assumptions: [...result.assumptions, ...notes] },
+    })),
+  )
+}
+
+/** Messages about bad input quote it. */
+function shownError({ code, message, faults }: AdmissionError, secrecy: Secrecy): AdmissionError {
+  const mask = secrecy.maskOfAll()
+  const shown = (text: string) => printable(mask.ownText(text))
+  return new AdmissionError(code, printable(message), {
+    faults: faults.map((fault) => ({ path: printable(fault.path), message: shown(fault.message) })),
+  })
+}

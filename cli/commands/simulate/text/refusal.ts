@@ -1,0 +1,91 @@
+import { durationText } from '#cli/pages/trace/step.ts'
+import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import type { ServerStatus } from '#shared/apiserver/status.ts'
+import type { TraceStage, TraceStep } from '#shared/apiserver/trace.ts'
+import type { ChainResult } from '#shared/apiserver/types.ts'
+import { placeText, printable, type Sheet } from './sheet.ts'
+import { writeExpression } from './trace.ts'
+
+const INDENT = '    '
+const MAX_LISTED = 5
+
+const ACTORS: Partial<Record<TraceStage, string>> = {
+  'mutating-plugin': 'admission plugin',
+  'mutating-policy': 'MutatingAdmissionPolicy',
+  'mutating-webhook': 'mutating webhook',
+  'validating-plugin': 'admission plugin',
+  'validating-policy': 'ValidatingAdmissionPolicy',
+  'validating-webhook': 'validating webhook',
+  quota: 'admission plugin',
+}
+
+/** `validating webhook a.example.com (hooks.yaml:12)`. */
+export function actorOf({ stage, name, place }: TraceStep): string {
+  return `${ACTORS[stage] ?? "the API server's"} ${name}${place ? ` (${placeText(place)})` : ''}`
+}
+
+/** The API server's message, and the step that it comes from. */
+export function writeRefusal(sheet: Sheet, result: ChainResult): void {
+  const { status, steps, refusedAt = -1 } = result
+  sheet.gap()
+  // Not wrapped, so that it can be compared with an event or searched for.
+  for (const line of printable(kubectlText(status)).split('\n')) sheet.line('  ', ['red', line])
+  const cause = steps[refusedAt]
+  if (cause === undefined) return
+  sheet.heading('Cause', `(HTTP ${status.code})`)
+  sheet.paragraph('  ', actorOf(cause))
+  const settings = settingsOf(cause)
+  if (settings) sheet.paragraph(INDENT, settings, 'dim')
+  const broken = (cause.expressions ?? []).filter(
+    ({ name, value, error }) =>
+      error !== undefined || (value === 'false' && name.startsWith('validations')),
+  )
+  sheet.some(broken, MAX_LISTED, INDENT, (each) => writeExpression(sheet, INDENT, each))
+  sheet.some(contributions(result, cause), MAX_LISTED, '  ', (text) => sheet.paragraph('  ', text))
+}
+
+function kubectlText({ reason, message, details }: ServerStatus): string {
+  if (reason === 'Unauthorized') return `error: You must be logged in to the server (${message})`
+  if (reason !== 'Invalid') return `Error from server${reason && ` (${reason})`}: ${message}`
+  const [kind, name] = [stringAt(details, 'kind'), stringAt(details, 'name')]
+  const subject = kind || name ? `${kind} ${JSON.stringify(name)}` : 'request'
+  const causes = [
+    ...new Set(
+      objectsAt(details, 'causes').map(
+        (each) => `${stringAt(each, 'field')}: ${stringAt(each, 'message')}`,
+      ),
+    ),
+  ]
+  return `The ${subject} is invalid: ${causes.length > 1 ? ['', ...causes].join('\n* ') : (causes[0] ?? message)}`
+}
+
+function settingsOf({ stage, parent, param, call }: TraceStep): string {
+  return [
+    parent && `${stage.endsWith('policy') ? 'binding' : 'configuration'} ${parent}`,
+    param && `param ${param}`,
+    call && `failurePolicy ${call.failurePolicy}, time limit ${call.timeoutSeconds} s`,
+  ]
+    .filter(Boolean)
+    .join(', ')
+}
+
+/** Earlier steps that may be to blame: those that used up the time, or that changed the object. */
+function contributions({ steps, status }: ChainResult, cause: TraceStep): string[] {
+  const mutators = steps.filter(
+    (step) => step !== cause && /^mutating-(webhook|policy)/.test(step.stage),
+  )
+  if (status.reason === 'Timeout') {
+    return mutators
+      .filter(({ ms }) => ms > 0)
+      .sort((a, b) => b.ms - a.ms)
+      .map((step) => `after ${durationText(step.ms)} in ${actorOf(step)}`)
+  }
+  if (cause.outcome !== 'denied') return []
+  const lines = mutators.flatMap((step) => {
+    if (step.outcome === 'unknown')
+      return [`unless ${actorOf(step)}, which was not asked, mends the object`]
+    if (step.outcome === 'ignored') return [`after the ignored failure of ${actorOf(step)}`]
+    return step.changes?.length ? [`after a change by ${actorOf(step)}`] : []
+  })
+  return [...new Set(lines)]
+}

@@ -1,0 +1,155 @@
+import { cut } from '#cli/common/wrap.ts'
+import { runsOf } from '#cli/pages/trace/runs.ts'
+import { durationText } from '#cli/pages/trace/step.ts'
+import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
+import type {
+  ExpressionTrace,
+  ObjectChange,
+  StepOutcome,
+  TraceStep,
+} from '#shared/apiserver/trace.ts'
+import type { ChainResult } from '#shared/apiserver/types.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { placeText, printable, type Sheet, type Tone } from './sheet.ts'
+
+const TONES: Readonly<Record<StepOutcome, Tone>> = {
+  skipped: 'dim',
+  passed: 'green',
+  changed: 'cyan',
+  warned: 'yellow',
+  ignored: 'yellow',
+  unknown: 'yellow',
+  denied: 'red',
+  failed: 'red',
+}
+
+const INDENT = ' '.repeat(13)
+/** Of the steps of a stage that have one outcome, so many are listed. The rest is counted. */
+const MAX_ALIKE = 8
+const MAX_CHANGES = 6
+const MAX_REASON_CHARS = 400
+
+/** Every step under the heading of its stage. */
+export function writeTrace(sheet: Sheet, { steps, refusedAt = -1, ms }: ChainResult): void {
+  if (steps.length === 0) return
+  sheet.heading('Trace', ms > 0 ? `(${durationText(ms)})` : '')
+  for (const { key, items } of runsOf(steps, stageTitle)) {
+    sheet.line(`  ${key}`)
+    const folds = sheet.verbose ? [] : foldsOf(items.filter((step) => step !== steps[refusedAt]))
+    const folded = new Set(folds.flatMap(({ members }) => members))
+    for (const step of items) if (!folded.has(step)) writeStep(sheet, step)
+    for (const { outcome, members, label } of folds) {
+      sheet.line(
+        '    ',
+        [TONES[outcome], outcome.padEnd(9)],
+        ['dim', `${members.length} ${label} (--verbose)`],
+      )
+    }
+  }
+}
+
+function stageTitle({ stage, round, attempt }: TraceStep): string {
+  return [
+    STAGE_LABELS[stage],
+    stage === 'validating-webhook' && 'in parallel',
+    round === 1 && 'round 1 (reinvocation)',
+    attempt > 0 && `attempt ${attempt + 1}`,
+  ]
+    .filter(Boolean)
+    .join(', ')
+}
+
+interface Fold {
+  outcome: StepOutcome
+  members: TraceStep[]
+  label: string
+}
+
+/** Most webhooks of a cluster are about other resources. They go first, so that near misses stay. */
+function foldsOf(steps: readonly TraceStep[]): Fold[] {
+  const isUnrelated = ({ outcome, reason }: TraceStep) =>
+    outcome === 'skipped' && /^no rule covers \S+ \S+$/.test(reason)
+  const unrelated = steps.length > MAX_ALIKE ? steps.filter(isUnrelated) : []
+  const others = steps.filter((step) => !isUnrelated(step))
+  const surplus = [...new Set(others.map(({ outcome }) => outcome))].map((outcome) => {
+    const alike = others.filter((step) => step.outcome === outcome)
+    return { outcome, members: alike.sort((a, b) => b.ms - a.ms).slice(MAX_ALIKE), label: 'more' }
+  })
+  const folds: Fold[] = [
+    ...surplus,
+    { outcome: 'skipped', members: unrelated, label: `in which ${unrelated[0]?.reason}` },
+  ]
+  return folds.filter(({ members }) => members.length > 1)
+}
+
+function writeStep(sheet: Sheet, step: TraceStep): void {
+  const { stage, name, outcome, changes = [], expressions = [] } = step
+  const lead = ['    ', [TONES[outcome], outcome.padEnd(9)], name] as const
+  // What the API server itself fills in is in the diff, and would bury what webhooks do.
+  const isBrief = !sheet.verbose && outcome === 'changed' && !/webhook|policy/.test(stage)
+  const room = sheet.columns - INDENT.length - name.length - 2
+  const remark = remarkOn(step)
+  const reason = isBrief
+    ? briefly(changes, room)
+    : sheet.verbose
+      ? step.reason
+      : printable(step.reason, MAX_REASON_CHARS)
+  const fits = reason.length + (remark ? remark.length + 2 : 0) <= room
+  sheet.row([...lead, ['dim', fits ? `: ${reason}` : '']], remark)
+  if (!fits) sheet.paragraph(INDENT, reason, 'dim')
+  if (!isBrief) sheet.some(changes, MAX_CHANGES, INDENT, (change) => writeChange(sheet, change))
+  if (sheet.verbose) for (const each of expressions) writeExpression(sheet, INDENT, each)
+}
+
+function briefly(changes: readonly ObjectChange[], room: number): string {
+  const fields = [
+    ...new Set(
+      changes.map(({ path }) =>
+        path
+          .replaceAll(/\[[^[]*\]/g, '')
+          .split('.')
+          .at(-1),
+      ),
+    ),
+  ].join(', ')
+  return cut(fields, room)
+}
+
+function remarkOn({ call, outcome, ms, place, param }: TraceStep): string {
+  const by = outcome === 'unknown' ? undefined : call?.exchanges.at(-1)?.reply.by
+  return [by && `${durationText(ms)}, ${by}`, param && `param ${param}`, placeText(place)]
+    .filter(Boolean)
+    .join('  ')
+}
+
+function writeChange(sheet: Sheet, { path, before, after }: ObjectChange): void {
+  const [tone, sign] =
+    before === undefined
+      ? (['green', '+'] as const)
+      : after === undefined
+        ? (['red', '-'] as const)
+        : (['cyan', '~'] as const)
+  const values = [before, after].flatMap((each) =>
+    each === undefined ? [] : [stringifyJson(each)],
+  )
+  const room = sheet.columns - INDENT.length - 2
+  const text = `${path}: ${values.map((each) => (sheet.verbose ? each : cut(each, room - 2))).join(' → ')}`
+  sheet.paragraph(
+    `${INDENT}${sign} `,
+    sheet.verbose || values.length > 1 ? text : cut(text, room),
+    tone,
+  )
+}
+
+export function writeExpression(
+  sheet: Sheet,
+  indent: string,
+  { name, expression, value, error, cost, place }: ExpressionTrace,
+): void {
+  const result = error === undefined ? `is ${value}` : `fails: ${error}`
+  sheet.paragraph(
+    indent,
+    `${name} ${result} (${[placeText(place), `cost ${cost}`].filter(Boolean).join(', ')})`,
+  )
+  sheet.paragraph(`${indent}  `, expression.trim(), 'dim')
+}

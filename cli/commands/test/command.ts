@@ -1,0 +1,164 @@
+import { Command, Option } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { faultList } from '#cli/common/output.ts'
+import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
+import { loadTrust } from '#cli/config/trust/store.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { clusterOf } from './cluster.ts'
+import { findTests, TEST_FILE, type TestDocument } from './document.ts'
+import type { Inputs } from './inputs.ts'
+import { layoutFetch } from './layouts.ts'
+import { kmsSettingsOf, liveFor, NO_FETCH } from './live.ts'
+import { recordingFetch } from './record.ts'
+import { testText, toJunit, totalsOf } from './report.ts'
+import { runTest, type TestRun } from './run.ts'
+
+const FORMATS = ['text', 'json', 'junit'] as const
+
+interface TestOptions {
+  config?: string
+  fileName: string
+  registry?: string
+  record?: string
+  offline?: true
+  pin?: true
+  strict?: true
+  plainHttp?: string[]
+  output: (typeof FORMATS)[number]
+  outputFile?: string
+}
+
+/** `countersign test`: runs Kyverno CLI tests against image policies. */
+export function testCommand(cli: Cli): Command {
+  return new Command('test')
+    .description('Run Kyverno policy tests (kyverno-test.yaml) of image policies.')
+    .argument('[path...]', 'folders with tests, or test files (default: .)')
+    .addOption(configOption('optional'))
+    .option('--file-name <name>', 'what test files are called', TEST_FILE)
+    .option(
+      '--registry <folder>',
+      'OCI layouts in place of registries: <folder>/<host>/<repository>',
+    )
+    .option('--record <folder>', 'record registry responses as such layouts')
+    .option('--offline', 'make no network calls; an image without a layout is inconclusive')
+    .option('--pin', 'pin images first, as the mutating webhook does in a cluster')
+    .option(
+      '--strict',
+      'an expected pass or skip is wrong if the policy does not match the resource',
+    )
+    .option('--plain-http <host...>', 'registries to reach without TLS')
+    .addOption(
+      new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
+    )
+    .addOption(outputFileOption())
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('test', (paths: string[], options: TestOptions) => test(cli.io, paths, options)),
+    )
+}
+
+async function test(io: Io, paths: readonly string[], options: TestOptions): Promise<ExitCode> {
+  const files = await findTests(paths.length > 0 ? paths : ['.'], options.fileName)
+  const read = options.config === undefined ? undefined : await readConfig(options.config)
+  const load = read?.policyOptions ?? (await defaultLoadOptions(io.env))
+  const { pin = false, strict = false } = options
+  const tests: TestRun[] = []
+  const notes = new Set<string>()
+  const warn = (note: string) => notes.add(note)
+  for (const file of files) {
+    const engine = engineFor(io, options, read, notes)
+    tests.push(await runTest(file, { load, engine, pin, strict, signal: io.signal, warn }))
+  }
+  for (const note of notes) io.err(`countersign test: ${note}\n`)
+  io.err(faultList(read?.trust.notes() ?? []))
+  await writeOutput(io, options.outputFile, (to) => [rendered(to, options.output, tests)])
+  const { passed, failed, errors } = totalsOf(tests)
+  return failed === 0 && errors === 0 && passed > 0 ? 0 : 1
+}
+
+/** Without a config, keys and trusted roots are those that `countersign verify` would use. */
+async function defaultLoadOptions(env: Io['env']): Promise<LoadOptions> {
+  const trust = await loadTrust([], '', Date.now())
+  const { region, vault } = kmsSettingsOf(env)
+  return {
+    ...trust.options,
+    ...(region !== undefined && { kmsRegion: region }),
+    ...(vault !== undefined && { kmsVault: vault }),
+  }
+}
+
+function engineFor(
+  io: Io,
+  options: TestOptions,
+  read: ConfigFiles | undefined,
+  notes: Set<string>,
+) {
+  return async (document: TestDocument, { existing }: Inputs) => {
+    const { at } = document
+    const now = at === undefined ? Date.now : () => at
+    const {
+      live,
+      http,
+      notes: told,
+    } = await liveFor({
+      ...fetchFor(options, document),
+      env: io.env,
+      config: read?.config,
+      plainHttp: options.plainHttp ?? [],
+      offline: options.offline === true,
+      now,
+    })
+    for (const note of told) notes.add(note)
+    const cluster = clusterOf(existing)
+    const context = { cluster: () => cluster, ...(http !== undefined && { http }) }
+    return { live: async () => live, context: async () => context, now }
+  }
+}
+
+function fetchFor({ offline, record, registry }: TestOptions, document: TestDocument) {
+  const world: FetchPort = offline ? NO_FETCH : (url, init) => fetch(url, init)
+  if (record !== undefined) return { fetch: recordingFetch(record, world) }
+  const layouts = registry ?? document.registry
+  return { fetch: layouts === undefined ? world : layoutFetch(layouts, world), layouts }
+}
+
+function rendered(io: Io, output: TestOptions['output'], tests: readonly TestRun[]): string {
+  switch (output) {
+    case 'json':
+      return `${JSON.stringify({ ...totalsOf(tests), tests }, null, 2)}\n`
+    case 'junit':
+      return toJunit(tests)
+    case 'text':
+      return testText(io, tests)
+  }
+}
+
+const HELP = `
+Every folder below the paths that holds a kyverno-test.yaml is one test: its policies and exceptions
+are evaluated on its resources as the validating webhook would when they are created, and each of
+its results is compared with what came out. Results of other kinds of policies are left out.
+
+Tags are not pinned without --pin, so a policy with verifyDigest denies them. A result also fails if
+it names a policy or resource that the test lacks, and a test fails if it has no result for an image
+policy. A resource that the policy does not match passes, as in Kyverno, except with --strict.
+
+Beside kyverno-test.yaml, which Kyverno has to read as well, there may be a countersign-test.yaml:
+  apiVersion: countersign.dev/v1
+  kind: TestSettings
+  registry: images                # a folder as for --registry, seen from this file
+  now: 2026-11-30T12:00:00Z       # the time at which certificates and exceptions are checked
+
+Put an image with its signatures and attestations into a layout with --record, cosign save, or oras
+copy -r --to-oci-layout. A repository that has a layout is never fetched from its registry.
+
+Exit codes: 0 everything as expected, 1 something is not, or nothing was tested, 2 bad input.
+
+Examples:
+  $ countersign test policies/tests
+  $ countersign test . --record tests/images
+  $ countersign test . --registry tests/images --offline -o junit --output-file results.xml
+  $ countersign test tests/signed/kyverno-test.yaml --config infra/countersign.yaml --pin
+`

@@ -1,0 +1,242 @@
+import { existsSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import path from 'node:path'
+import { toFault } from '#cli/config/policy-files.ts'
+import { countedFaults } from '#cli/files/faults.ts'
+import { readText } from '#cli/files/read.ts'
+import { resolveFrom } from '#cli/files/resolve.ts'
+import { filesBelow } from '#cli/files/walk.ts'
+import { AdmissionError, type Fault } from '#shared/errors.ts'
+import {
+  type FileFault,
+  placeOf,
+  readDocuments,
+  readLookalikes,
+  type SourceDocument,
+} from '#shared/policy/document/read.ts'
+import {
+  anything,
+  Faults,
+  flag,
+  formatPath,
+  isRecord,
+  listOf,
+  mapOf,
+  nonBlank,
+  type ObjectOf,
+  object,
+  oneOf,
+  optional,
+  own,
+  refused,
+  required,
+  type Shape,
+  text,
+} from '#shared/policy/document/shape.ts'
+
+/** The default name of test files. */
+export const TEST_FILE = 'kyverno-test.yaml'
+const SIDE_FILE = 'countersign-test.yaml'
+
+/** The statuses that a test can expect. */
+const EXPECTATIONS = ['pass', 'fail', 'skip', 'error', 'warn'] as const
+export type ExpectedStatus = (typeof EXPECTATIONS)[number]
+
+const names = listOf(nonBlank)
+
+/** Flags that mark an expected result as belonging to another kind of policy. */
+export const OTHER_FLAGS = [
+  'isValidatingAdmissionPolicy',
+  'isMutatingAdmissionPolicy',
+  'isValidatingPolicy',
+  'isMutatingPolicy',
+  'isGeneratingPolicy',
+  'isDeletingPolicy',
+] as const
+
+const otherFlags = Object.fromEntries(OTHER_FLAGS.map((name) => [name, optional(flag)])) as Record<
+  (typeof OTHER_FLAGS)[number],
+  ReturnType<typeof optional<boolean>>
+>
+
+const resourceSpec = object({
+  group: optional(text),
+  version: optional(text),
+  resource: optional(text),
+  subresource: optional(text),
+  namespace: optional(text),
+  name: required(nonBlank),
+})
+
+const resultFields = {
+  policy: required(nonBlank),
+  rule: optional(text),
+  ...otherFlags,
+  isImageValidatingPolicy: optional(flag),
+  kind: optional(text),
+  resources: optional(names),
+  resourceSpecs: optional(listOf(resourceSpec)),
+  result: optional(oneOf(...EXPECTATIONS)),
+  // Legacy forms of the fields above.
+  status: optional(oneOf(...EXPECTATIONS)),
+  resource: optional(text),
+  namespace: optional(text),
+  // Used by mutating and generating policies.
+  patchedResource: optional(anything),
+  patchedResources: optional(anything),
+  generatedResource: optional(anything),
+  cloneSourceResource: optional(anything),
+}
+
+const result = object(resultFields, (fields, at, faults) => {
+  if (own(fields, 'result') === undefined && own(fields, 'status') === undefined) {
+    faults.add([...at, 'result'], 'Required value')
+  }
+})
+
+/** An entry of `results`: the status that a policy should give these resources. */
+export type ExpectedResult = ObjectOf<typeof resultFields>
+
+const namespaceLabels = object({ name: required(nonBlank), labels: optional(mapOf(text)) })
+
+/** The Kyverno CLI's `Values`. As there, only the namespaces reach image policies. */
+export const valuesFields = {
+  globalValues: optional(anything),
+  policies: optional(anything),
+  namespaceSelector: optional(listOf(namespaceLabels)),
+  namespaces: optional(listOf(anything)),
+  subresources: optional(anything),
+  variables: optional(anything),
+}
+
+const testFields = {
+  apiVersion: optional(oneOf('cli.kyverno.io/v1alpha1')),
+  kind: optional(oneOf('Test')),
+  metadata: optional(anything),
+  name: optional(text),
+  policies: required(names),
+  resources: optional(names),
+  jsonPayload: optional(nonBlank),
+  exceptions: optional(names),
+  variables: optional(nonBlank),
+  values: optional(object(valuesFields)),
+  userinfo: optional(nonBlank),
+  clusterResources: optional(names),
+  context: optional(nonBlank),
+  results: optional(listOf(result)),
+  checks: optional(refused('checks are not supported: write results')),
+  targetResources: optional(anything),
+  paramResources: optional(anything),
+}
+
+const testShape = object(testFields)
+
+const sideFields = {
+  apiVersion: required(oneOf('countersign.dev/v1')),
+  kind: required(oneOf('TestSettings')),
+  registry: optional(nonBlank),
+  now: optional(nonBlank),
+}
+const sideShape = object(sideFields)
+
+/** A validated test file, merged with its countersign-test.yaml. */
+export interface TestDocument extends ObjectOf<typeof testFields> {
+  file: string
+  title: string
+  /** The folder of OCI layouts that replaces registries, from countersign-test.yaml. */
+  registry?: string
+  /** The test's fixed clock, epoch milliseconds; the real clock if absent. */
+  at?: number
+}
+
+/**
+ * Finds test files recursively; a path to a file is used as is. Throws `CONFIG_INVALID` if there
+ * are none.
+ */
+export async function findTests(where: readonly string[], name: string): Promise<string[]> {
+  const found = (await Promise.all(where.map((each) => testsIn(each, name)))).flat()
+  if (found.length > 0) return [...new Set(found)].sort()
+  throw new AdmissionError('CONFIG_INVALID', `no ${name} in ${where.join(', ')}`)
+}
+
+async function testsIn(where: string, name: string): Promise<string[]> {
+  const found = await stat(where).catch(() => undefined)
+  if (found === undefined) {
+    throw new AdmissionError('CONFIG_INVALID', `cannot read ${where}: no such file or folder`)
+  }
+  if (found.isFile()) return [where]
+  const files = await filesBelow(where, {
+    skips: ({ name }) => name === 'node_modules',
+    followsLinks: true,
+    code: 'CONFIG_INVALID',
+  })
+  // A test saved as `.YAML` would otherwise never run, and nothing would say so.
+  return files.filter((file) => path.basename(file).toLowerCase() === name.toLowerCase())
+}
+
+/**
+ * Reads a test file and the optional countersign-test.yaml next to it. Throws `CONFIG_INVALID` with
+ * `file:line:column` of every fault.
+ */
+export async function readTest(file: string): Promise<TestDocument> {
+  const fields = await readShaped(file, testShape)
+  const side = path.join(path.dirname(file), SIDE_FILE)
+  const settings = existsSync(side) ? await readShaped(side, sideShape) : undefined
+  const { metadata } = fields
+  const named = isRecord(metadata) ? own(metadata, 'name') : undefined
+  const at = settings?.now === undefined ? undefined : timeOf(settings.now, side)
+  return {
+    ...fields,
+    file,
+    title: typeof named === 'string' ? named : (fields.name ?? path.basename(path.dirname(file))),
+    ...(settings?.registry !== undefined && {
+      registry: resolveFrom(path.dirname(file), settings.registry),
+    }),
+    ...(at !== undefined && { at }),
+  }
+}
+
+function timeOf(written: string, file: string): number {
+  const at = Date.parse(written)
+  if (!Number.isNaN(at)) return at
+  const faults = [{ path: file, message: `now: ${JSON.stringify(written)} is no time` }]
+  throw new AdmissionError('CONFIG_INVALID', `${file}: 1 fault`, { faults })
+}
+
+/** Reads a single-document file and validates it against a shape. */
+export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
+  const { text: content } = await readText(file, 'CONFIG_INVALID')
+  const { documents, faults: syntax } = readDocuments(content)
+  const [document, ...more] = documents
+  // A no-break space or its kin is named in place of the faults that follow from it.
+  const refusal = (faults: readonly Fault[]) => {
+    const lookalikes = readLookalikes(content).faults.map(placed)
+    return invalid(file, lookalikes.length > 0 ? lookalikes : faults)
+  }
+  const placed = ({ message, place }: FileFault) =>
+    toFault({ code: 'POLICY_INVALID', file, ...place, path: '', message })
+  if (syntax.length > 0) throw refusal(syntax.map(placed))
+  if (document === undefined || more.length > 0) {
+    throw new AdmissionError('CONFIG_INVALID', `${file} has to hold one document`)
+  }
+  const faults = new Faults()
+  const value = shape(document.value, [], faults)
+  if (value !== undefined && faults.count === 0) return value
+  throw refusal(located(file, document, faults))
+}
+
+function located(file: string, document: SourceDocument, { found }: Faults): Fault[] {
+  return found.map((fault) =>
+    toFault({
+      code: fault.code,
+      file,
+      ...placeOf(document, fault),
+      path: formatPath(fault.path),
+      message: fault.message,
+    }),
+  )
+}
+
+function invalid(file: string, faults: readonly Fault[]): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', `${file}: ${countedFaults(faults)}`, { faults })
+}

@@ -1,0 +1,150 @@
+import { readDockerLogins } from '#cli/common/docker-config.ts'
+import { createContextPorts } from '#functions/adapters/cluster-access.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createLive } from '#functions/adapters/live.ts'
+import {
+  type EnvVars,
+  kmsFrom,
+  missingVariables,
+  type Platform,
+  vaultFrom,
+} from '#functions/adapters/ports.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { HttpClient } from '#shared/cluster/types.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import type { FetchPort, KmsPort } from '#shared/ports.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
+import { keptToLayouts, recordedHosts } from './replay.ts'
+
+/** How tests reach registries and key services. */
+export interface TestClientOptions {
+  fetch: FetchPort
+  env: Readonly<Record<string, string | undefined>>
+  /** If present, supplies registry credentials and service addresses. */
+  config?: Config | undefined
+  plainHttp: readonly string[]
+  /** The folder of OCI layouts that `fetch` answers from. Its hosts need not be allowed by name. */
+  layouts?: string | undefined
+  /** Make no network requests and load no credentials. */
+  offline: boolean
+  /** Use the user's Docker logins even if there is a config. */
+  hasOwnLogins?: boolean
+  now: () => number
+}
+
+/** The clients that policies are evaluated with, and warnings for the user. */
+export interface TestClients {
+  live: Live
+  /** Absent if policies may not make HTTP calls. */
+  http?: HttpClient
+  notes: readonly string[]
+}
+
+/**
+ * Creates registry client, verifier and HTTP client. Throws `CONFIG_INVALID` for invalid logins.
+ */
+export async function liveFor(options: TestClientOptions): Promise<TestClients> {
+  const { env, config, offline, now } = options
+  const { fetch, plainHttpHosts, allowedHosts } = await reachOf(options)
+  const platform: Platform = {
+    env,
+    fetch,
+    now,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+    awsCredentials: async () =>
+      (await import('#functions/adapters/kms/aws.ts')).defaultAwsCredentials(),
+  }
+  const http = config && !offline ? createContextPorts(config, platform).http : undefined
+  if (config !== undefined && !offline && !options.hasOwnLogins) {
+    const registries = {
+      ...config.registries,
+      plainHttp: plainHttpHosts,
+      allow: allowedHosts,
+      // Whoever runs a command after a push wants to hear about that push.
+      tagCacheSeconds: 0,
+    }
+    const live = createLive({ ...config, registries }, platform, kmsFrom(platform))
+    return { live, notes: [], ...(http !== undefined && { http }) }
+  }
+  const logins = offline ? ANONYMOUS : await readDockerLogins(env)
+  const { credentials } = logins
+  const kms = config?.kms ?? kmsSettingsOf(env)
+  const live: Live = {
+    registry: createRegistryClient({
+      fetch,
+      now,
+      credentials,
+      // The user's Docker logins replace the credentials that a policy names.
+      credentialsFor: () => credentials,
+      plainHttpHosts,
+      allowedHosts,
+    }),
+    verifier: createVerifier({
+      now,
+      kms: createKmsKeys({
+        ...kms,
+        port: offline ? NO_KMS : kmsFrom(platform),
+        vaultPort: vaultFrom(platform, 'VAULT_TOKEN'),
+        now,
+      }),
+      revocation: { fetch, allowedHosts: config?.revocation?.allow ?? [] },
+    }),
+  }
+  return { live, notes: logins.notes, ...(http !== undefined && { http }) }
+}
+
+/** The hosts that the registry client may ask, and the fetch that it asks them with. */
+async function reachOf({ fetch, config, plainHttp, layouts: folder, offline }: TestClientOptions) {
+  const named = {
+    plainHttpHosts: [...(config?.registries.plainHttp ?? []), ...plainHttp],
+    allowedHosts: config?.registries.allow ?? [],
+  }
+  if (folder === undefined) return { ...named, fetch }
+  const hosts = await recordedHosts(folder)
+  return {
+    ...named,
+    allowedHosts: [...named.allowedHosts, ...hosts],
+    fetch: offline ? fetch : keptToLayouts(fetch, { folder, hosts }, named),
+  }
+}
+
+/** Clients with the logins of a config, or with the user's own if its variables are not all set. */
+export async function projectClients(
+  options: Pick<TestClientOptions, 'fetch' | 'env' | 'offline' | 'layouts'> & { config: Config },
+  isConfigured: boolean,
+): Promise<TestClients> {
+  const missing = options.offline ? [] : missingVariables(options.config, options.env)
+  const hasOwnLogins = !isConfigured || missing.length > 0
+  const clients = await liveFor({ ...options, hasOwnLogins, plainHttp: [], now: Date.now })
+  if (missing.length === 0) return clients
+  const note = `${missing.join(', ')} not set: registries are asked with your Docker logins`
+  return { ...clients, notes: [note, ...clients.notes] }
+}
+
+/** The AWS region and Vault address from the environment, as `countersign verify` reads them. */
+export function kmsSettingsOf(env: EnvVars): { region?: string; vault?: { address: string } } {
+  const region = env.AWS_REGION ?? env.AWS_DEFAULT_REGION
+  const address = env.VAULT_ADDR
+  return {
+    ...(typeof region === 'string' && { region }),
+    ...(typeof address === 'string' && { vault: { address } }),
+  }
+}
+
+const ANONYMOUS = { credentials: async () => undefined, notes: [] }
+
+/** The fetch of `--offline`, which always fails. */
+export const NO_FETCH: FetchPort = async (url) => {
+  throw new AdmissionError('REGISTRY_UNREACHABLE', `offline: ${new URL(url).host} is not asked`)
+}
+
+const refuse = async (): Promise<never> => {
+  throw new AdmissionError('KMS_UNAVAILABLE', 'offline: no key service is asked')
+}
+const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }

@@ -1,0 +1,179 @@
+import { toFault } from '#cli/config/policy-files.ts'
+import { countedFaults } from '#cli/files/faults.ts'
+import type { EngineOptions } from '#shared/engine/isolate.ts'
+import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
+import { isJsonMode } from '#shared/policy/document/schema.ts'
+import { Faults, isRecord, own } from '#shared/policy/document/shape.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { readTest, type TestDocument } from './document.ts'
+import { TestEngine } from './engine.ts'
+import { type Inputs, readInputs } from './inputs.ts'
+import { isForOtherKind, type JudgedResource, type Row, rowsOf } from './judge.ts'
+import { creationOf, payloadOf } from './requests.ts'
+
+/** The outcome of one test file. */
+export interface TestRun {
+  file: string
+  title: string
+  rows: readonly Row[]
+  /** Number of expected results ignored because they refer to other kinds of policies. */
+  others: number
+  /** Why it could not be run at all. */
+  error?: string
+  faults?: readonly Fault[]
+}
+
+export interface RunOptions {
+  /** Policy loader options from the config: keys, logins and trusted roots. */
+  load: LoadOptions
+  /** Creates the engine options for a test. */
+  engine: (
+    test: TestDocument,
+    inputs: Inputs,
+  ) => Promise<Omit<EngineOptions, 'policies' | 'outcomes'>>
+  /** Images are pinned first, as the mutating webhook does it. */
+  pin: boolean
+  strict: boolean
+  signal: AbortSignal
+  /** Gets a line for each file of a test that is left out. */
+  warn: (note: string) => void
+}
+
+/** Runs one test file. Errors in it or its inputs are returned in `error`, not thrown. */
+export async function runTest(file: string, options: RunOptions): Promise<TestRun> {
+  let title = file
+  try {
+    const test = await readTest(file)
+    title = test.title
+    const rows = await rowsOfTest(test, options)
+    return { file, title, ...rows }
+  } catch (thrown) {
+    const { message, faults } = toAdmissionError(thrown, 'running the test')
+    return {
+      file,
+      title,
+      rows: [],
+      others: 0,
+      error: message,
+      ...(faults.length > 0 && { faults }),
+    }
+  }
+}
+
+async function rowsOfTest(
+  test: TestDocument,
+  { load, engine, pin, strict, signal, warn }: RunOptions,
+): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
+  const inputs = await readInputs(test, warn)
+  const found = classifyPolicies(inputs)
+  const options = await engine(test, inputs)
+  const policies = await policiesOf(inputs, { ...load, now: options.now() })
+  const judged = await judgeAll(
+    policies,
+    inputs,
+    found.json,
+    (chosen) => new TestEngine(chosen, options, signal),
+    { pin },
+  )
+  const keys = [...new Set(policies.map(policyKey))]
+  const evaluation = { keys, others: found.others, unscored: found.unscored, judged, strict }
+  const results = test.results ?? []
+  const ours = results.filter((result) => !isForOtherKind(result, evaluation))
+  const others = results.length - ours.length
+  const rows = ours.flatMap((result) => rowsOf(result, evaluation))
+  if (rows.length > 0 || (others > 0 && policies.length === 0)) return { rows, others }
+  const error =
+    'the test expects nothing of any image policy, so that it would pass whatever they do'
+  return { rows, others, error }
+}
+
+/** Loads the test's image policies; a fault in any of them fails the test. */
+async function policiesOf(inputs: Inputs, load: LoadOptions): Promise<readonly CompiledPolicy[]> {
+  const { policies, faults } = await loadPolicies(inputs.policies, {
+    ...load,
+    ignoreOtherKinds: true,
+    jsonMode: true,
+    // The Kyverno CLI also puts a namespaced policy without a namespace into `default`.
+    defaultNamespace: load.defaultNamespace ?? 'default',
+  })
+  if (faults.length === 0) return policies
+  const message = `${countedFaults(faults)} in its policies`
+  throw new AdmissionError('POLICY_INVALID', message, { faults: faults.map(toFault) })
+}
+
+/**
+ * Evaluates each resource against the Kubernetes-mode policies, and the payload against those with
+ * `evaluation.mode: JSON`.
+ */
+async function judgeAll(
+  policies: readonly CompiledPolicy[],
+  { resources, payload, userInfo }: Inputs,
+  json: ReadonlySet<string>,
+  engineOf: (policies: readonly CompiledPolicy[]) => TestEngine,
+  how: { pin: boolean },
+): Promise<JudgedResource[]> {
+  const isJson = (policy: CompiledPolicy) => json.has(policyKey(policy))
+  const engine = engineOf(policies.filter((policy) => !isJson(policy)))
+  const judged: JudgedResource[] = []
+  for (const object of resources) {
+    const request = creationOf(object, userInfo)
+    judged.push({ object, verdicts: await engine.evaluate(request, how) })
+  }
+  if (payload !== undefined) {
+    const { name, value: object } = payload
+    const payloads = engineOf(policies.filter(isJson).map(matchingEverything))
+    const verdicts = await payloads.evaluate(payloadOf(object), { pin: false })
+    judged.push({ object, name, verdicts })
+  }
+  return judged
+}
+
+/** Makes a JSON-mode policy match any payload; its match constraints only apply to requests. */
+function matchingEverything(policy: CompiledPolicy): CompiledPolicy {
+  const all = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }
+  return { ...policy, matchConstraints: { resourceRules: [all], excludeResourceRules: [] } }
+}
+
+/** Keys of JSON-mode, unscored and non-image policies, which compiled policies do not record. */
+function classifyPolicies({ policies }: Inputs) {
+  const json = new Set<string>()
+  const unscored = new Set<string>()
+  const others = new Set<string>()
+  for (const { text } of policies) {
+    for (const document of readDocuments(text).documents) {
+      for (const { value } of objectsOf(document, new Faults())) {
+        const key = keyOf(value)
+        if (key === undefined) continue
+        if (!isOurs(value)) others.add(key)
+        else if (isJsonMode(value)) json.add(key)
+        if (isOurs(value) && !isScored(value)) unscored.add(key)
+      }
+    }
+  }
+  return { json, unscored, others }
+}
+
+function isOurs(value: Record<string, unknown>): boolean {
+  const kind = own(value, 'kind')
+  const isGroup = String(own(value, 'apiVersion')).startsWith(`${POLICY_GROUP}/`)
+  return isGroup && typeof kind === 'string' && isPolicyKind(kind)
+}
+
+function isScored(value: Record<string, unknown>): boolean {
+  const metadata = own(value, 'metadata')
+  const annotations = isRecord(metadata) ? own(metadata, 'annotations') : undefined
+  return !isRecord(annotations) || own(annotations, 'policies.kyverno.io/scored') !== 'false'
+}
+
+function keyOf(value: Record<string, unknown>): string | undefined {
+  const metadata = own(value, 'metadata')
+  const name = isRecord(metadata) ? own(metadata, 'name') : undefined
+  if (!isRecord(metadata) || typeof name !== 'string') return undefined
+  if (own(value, 'kind') !== 'NamespacedImageValidatingPolicy') return name
+  const namespace = own(metadata, 'namespace')
+  return `${typeof namespace === 'string' ? namespace : 'default'}/${name}`
+}

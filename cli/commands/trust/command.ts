@@ -1,0 +1,255 @@
+import path from 'node:path'
+import { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { formatOption, print } from '#cli/common/output.ts'
+import { checkConfig } from '#cli/config/files.ts'
+import { authoritiesOf, changesOf, type TrustedAuthority } from '#cli/config/trust/authorities.ts'
+import {
+  metadataFolder,
+  type RepositoryState,
+  readState,
+  stateOf,
+} from '#cli/config/trust/metadata.ts'
+import { checkMirror, mirrorOf, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
+import { type Refreshed, refresh } from '#cli/config/trust/refresh.ts'
+import { publicGoodSeed } from '#cli/config/trust/seed.ts'
+import { concerns } from '#cli/config/trust/store.ts'
+import { readBytesIfThere } from '#cli/files/read.ts'
+import { resolveFrom } from '#cli/files/resolve.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import { readYaml } from '#cli/files/yaml.ts'
+import type { TrustEntry } from '#functions/deployment/config.ts'
+import { equal } from '#shared/bytes.ts'
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { type TrustReport, trustText } from './text.ts'
+
+interface TrustOptions {
+  config?: string
+  mirror?: string
+  root?: string
+  out?: string
+  check?: true
+  offline?: true
+  output: Format
+}
+
+/** A trusted root to refresh, with paths usable from the working directory. */
+interface Target {
+  mirror: string
+  file: string
+  root?: string
+}
+
+const DEFAULT_OUT = 'trusted_root.json'
+
+/**
+ * `countersign trust`: refreshes trusted roots on disk. No other code contacts TUF repositories.
+ */
+export function trustCommand(cli: Cli): Command {
+  return new Command('trust')
+    .description('Refresh Sigstore trusted roots through TUF: those of the config, or one.')
+    .addOption(configOption('optional', 'the config with the trust list'))
+    .option('--mirror <url>', `one TUF repository (default: ${PUBLIC_GOOD})`)
+    .option('--root <file>', 'the initial TUF root.json')
+    .option(
+      '--out <file>',
+      `where the trusted root goes (default: as in the config, or ${DEFAULT_OUT})`,
+    )
+    .option('--check', 'write nothing; exit 1 for a file that is outdated or about to expire')
+    .option(
+      '--offline',
+      'make no network calls: report on existing files, or write the bundled copy',
+    )
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(cli.action('trust', (options: TrustOptions) => trust(cli.io, options)))
+}
+
+async function trust(io: Io, options: TrustOptions): Promise<ExitCode> {
+  const now = Date.now()
+  const reports: TrustReport[] = []
+  for (const target of await targetsOf(options)) {
+    const work = options.offline ? offline(target, options, now) : online(io, target, options, now)
+    reports.push(await work)
+  }
+  print(io, options.output, { trust: reports }, () =>
+    reports.map((each) => trustText(io, each)).join(''),
+  )
+  return reports.every((report) => isFine(report, options)) ? 0 : 1
+}
+
+function isFine({ status, notes }: TrustReport, { check }: TrustOptions): boolean {
+  if (check) return status === 'unchanged' && notes.length === 0
+  return status === 'unchanged' || status === 'updated'
+}
+
+/** The trusted root named by the options, else all in the config, else the public-good one. */
+async function targetsOf(options: TrustOptions): Promise<Target[]> {
+  const { mirror, root, out } = options
+  const configured = await configTargets(options.config)
+  if (mirror === undefined && root === undefined && out === undefined) {
+    return configured.length > 0 ? configured : [{ mirror: PUBLIC_GOOD, file: DEFAULT_OUT }]
+  }
+  const wanted = checkMirror(mirror)
+  const entry = configured.find((target) => target.mirror === wanted)
+  const file = out ?? entry?.file ?? DEFAULT_OUT
+  const start = root ?? entry?.root
+  return [{ mirror: wanted, file, ...(start === undefined ? {} : { root: start }) }]
+}
+
+/** The config's `trust` entries. Their files are not loaded, because they may need repair. */
+async function configTargets(config: string | undefined): Promise<Target[]> {
+  if (config === undefined) return []
+  const { trust: entries = [] } = checkConfig(await readYaml(config))
+  const from = (name: string) => resolveFrom(path.dirname(config), name)
+  return entries.map(({ mirror, trustedRoot, root }: TrustEntry) => ({
+    mirror: mirrorOf(mirror),
+    file: from(trustedRoot),
+    ...(root === undefined ? {} : { root: from(root) }),
+  }))
+}
+
+async function online(
+  io: Io,
+  target: Target,
+  options: TrustOptions,
+  now: number,
+): Promise<TrustReport> {
+  const { mirror, file } = target
+  const root = await rootOf(target)
+  const refreshed = await readable(await refresh({ mirror, root, file, signal: io.signal }))
+  if (refreshed.status !== 'verified') {
+    const metadata = await readState(metadataFolder(file))
+    return { mirror, file, ...refreshed, changes: [], metadata, notes: [] }
+  }
+  const { trustedRoot, state, keep } = refreshed
+  const before = await readBytesIfThere(file)
+  const isSame = before !== undefined && equal(before, trustedRoot)
+  if (!options.check) await keep()
+  return {
+    mirror,
+    file,
+    status: isSame ? 'unchanged' : options.check ? 'outdated' : 'updated',
+    changes: isSame ? [] : changesOf(authoritiesIn(before), authoritiesOf(trustedRoot)),
+    metadata: state,
+    notes: concerns(trustedRoot, state, now),
+  }
+}
+
+/** Refuses a verified trusted root that the functions could not load, so the old file stays. */
+async function readable(refreshed: Refreshed): Promise<Refreshed> {
+  if (refreshed.status !== 'verified') return refreshed
+  try {
+    await loadTrustedRoot(new Uint8Array(refreshed.trustedRoot))
+    return refreshed
+  } catch (thrown) {
+    const reason = toAdmissionError(thrown, 'reading it').message
+    return { status: 'refused', reason: `what it publishes is not usable here: ${reason}` }
+  }
+}
+
+/**
+ * The initial TUF root: the named file, the packaged copy, or the one an earlier refresh stored.
+ */
+async function rootOf({ mirror, file, root }: Target): Promise<Uint8Array> {
+  if (root !== undefined) {
+    const bytes = await readBytesIfThere(root)
+    if (bytes !== undefined && stateOf(bytes, 'root') !== undefined) return bytes
+    const found = bytes === undefined ? 'there is no such file' : 'it is no TUF root'
+    throw new AdmissionError('CONFIG_INVALID', `root ${root}: ${found}`)
+  }
+  if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
+  const kept = await readBytesIfThere(path.join(metadataFolder(file), 'root.json'))
+  if (kept !== undefined) return kept
+  const message = `${mirror}: its first refresh needs --root, its TUF root from a source you trust`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+async function offline(target: Target, options: TrustOptions, now: number): Promise<TrustReport> {
+  const { mirror, file } = target
+  const report = await onDisk(target, now)
+  if (report.status !== 'missing' || options.check || mirror !== PUBLIC_GOOD) return report
+  const { root, trustedRoot } = publicGoodSeed()
+  await writeWhole([
+    { file, content: trustedRoot },
+    // The only metadata from which the trusted root's age can be determined later.
+    { file: path.join(metadataFolder(file), 'root.json'), content: root },
+  ])
+  const state = stateOf(root, 'root')
+  const metadata: RepositoryState = state === undefined ? {} : { root: state }
+  const changes = changesOf([], authoritiesOf(trustedRoot))
+  return {
+    mirror,
+    file,
+    status: 'updated',
+    changes,
+    metadata,
+    notes: concerns(trustedRoot, metadata, now),
+  }
+}
+
+/** Reports on the local file without network access. Throws `CONFIG_INVALID` if it is invalid. */
+async function onDisk({ mirror, file }: Target, now: number): Promise<TrustReport> {
+  const bytes = await readBytesIfThere(file)
+  const metadata = await readState(metadataFolder(file))
+  if (bytes === undefined) {
+    return {
+      mirror,
+      file,
+      status: 'missing',
+      reason: 'there is no such file',
+      changes: [],
+      metadata,
+      notes: [],
+    }
+  }
+  try {
+    await loadTrustedRoot(new Uint8Array(bytes))
+  } catch (cause) {
+    const message = `${file}: ${toAdmissionError(cause, 'reading it').message}`
+    throw new AdmissionError('CONFIG_INVALID', message, { cause })
+  }
+  return {
+    mirror,
+    file,
+    status: 'unchanged',
+    changes: [],
+    metadata,
+    notes: concerns(bytes, metadata, now),
+  }
+}
+
+/**
+ * The previous trusted root's authorities; none if it is missing or invalid, so all show as added.
+ */
+function authoritiesIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
+  if (trustedRoot === undefined) return []
+  try {
+    return authoritiesOf(trustedRoot)
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return []
+    throw thrown
+  }
+}
+
+const HELP = `
+The functions never ask a TUF repository: a trusted root is part of what \`countersign build\` makes.
+Beside trusted_root.json the metadata it came with is kept in trusted_root.tuf; commit both. A later
+refresh refuses a repository that is older. Nothing is written unless everything verifies.
+
+Exit codes: 0 unchanged or updated, 1 the repository does not verify, has expired or does not answer
+(with --check also: the file is outdated, missing, or expires soon), 2 bad input.
+
+GitHub's repository, which vouches for attestations of private repositories, is in no package: its
+first root.json is in the source of GitHub's own command line, below
+pkg/cmd/attestation/verification/embed.
+
+Examples:
+  $ countersign trust
+  $ countersign trust --out infra/trusted_root.json
+  $ countersign trust --mirror https://tuf-repo.github.com --root github-root.json --out infra/github.json
+  $ countersign trust --check --output json
+  $ countersign trust --offline --out trusted_root.json
+`

@@ -1,0 +1,66 @@
+import type { Io } from '#cli/common/io.ts'
+import { type Change, dayOf } from '#cli/config/trust/authorities.ts'
+import { type RepositoryState, ROLES } from '#cli/config/trust/metadata.ts'
+import { unreachable } from '#shared/errors.ts'
+
+/** The result for one trusted root, serialised as JSON in this member order. */
+export interface TrustReport {
+  mirror: string
+  file: string
+  /**
+   * `outdated` and `missing`: the file was only inspected. `refused`: the repository failed
+   * verification. `unreachable`: it could not be fetched.
+   */
+  status: 'unchanged' | 'updated' | 'outdated' | 'missing' | 'refused' | 'unreachable'
+  reason?: string
+  changes: readonly Change[]
+  /** Versions and expiry times of the TUF metadata. */
+  metadata: RepositoryState
+  /** Warnings that need action soon. */
+  notes: readonly string[]
+}
+
+/** Formats a report: status, changes, metadata versions and warnings. */
+export function trustText(io: Io, report: TrustReport): string {
+  const { bold, dim, green, red, yellow } = io.colors
+  const { mirror, file, status, reason, changes, metadata, notes } = report
+  const paint = {
+    unchanged: green,
+    updated: green,
+    outdated: yellow,
+    missing: red,
+    refused: red,
+    unreachable: red,
+  }
+  const versions = ROLES.flatMap((role) => {
+    const state = metadata[role]
+    return state ? [`${role} ${state.version} until ${dayOf(Date.parse(state.expires))}`] : []
+  })
+  const lines = [
+    `${bold(file)}: ${paint[status](status)}${reason === undefined ? '' : `: ${reason}`}`,
+    dim(`  ${mirror}`),
+    ...changes.map((change) => `  ${changeText(change)}`),
+    ...(versions.length > 0 ? [dim(`  ${versions.join(', ')}`)] : []),
+    ...notes.map((note) => yellow(`  note: ${note}`)),
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+function changeText(change: Change): string {
+  const what = `${change.kind} ${change.name} (${change.id})`
+  switch (change.change) {
+    case 'added':
+      return `+ ${what}: ${span(change)}`
+    case 'removed':
+      return `- ${what}: ${span(change)}`
+    case 'validity':
+      return `~ ${what}: ${span(change)}, was ${span(change.was)}`
+    default:
+      return unreachable(change)
+  }
+}
+
+function span({ from, until }: { from: string; until?: string }): string {
+  const end = until === undefined ? 'open' : dayOf(Date.parse(until))
+  return `${dayOf(Date.parse(from))} to ${end}`
+}

@@ -1,0 +1,142 @@
+import { dockerLogins } from '#cli/common/credential-helpers.ts'
+import type { Io } from '#cli/common/io.ts'
+import { plainHosts } from '#cli/common/plain-http.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { kmsFrom, missingVariables, type Platform, vaultFrom } from '#functions/adapters/ports.ts'
+import {
+  type RegistryLogins,
+  registryLogins,
+} from '#functions/adapters/registry-credentials/logins.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { apiHost } from '#shared/image/reference.ts'
+import type { ImageReference } from '#shared/image/types.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import type { CredentialsPort } from '#shared/ports.ts'
+import { createAddressPolicy } from '#shared/registry/address.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { subjectOf } from '#shared/signature/layouts/source.ts'
+import type { Attestor } from '#shared/signature/types.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
+import type { Settings } from './settings.ts'
+
+export interface ClientOptions {
+  settings: Settings
+  plainHttp: readonly string[] | undefined
+  env: Io['env']
+  signal: AbortSignal
+  warn(note: string): void
+}
+
+/** The registry client, and a verifier that reports every check. Throws for bad settings. */
+export async function openClients(
+  reference: ImageReference,
+  attestors: readonly Attestor[],
+  options: ClientOptions,
+): Promise<Live> {
+  const { settings, plainHttp, env } = options
+  const { config } = settings
+  const host = apiHost(reference)
+  const plain = plainHosts(plainHttp, [host])
+  const sources = attestors.flatMap((attestor) => {
+    const { store } = subjectOf({ repository: { host: '', repository: '' }, digest: '' }, attestor)
+    return store === undefined ? [] : [store.host]
+  })
+  for (const each of new Set([host, ...sources])) {
+    const why = config && whyUnreachable(each, config, plain.includes(each))
+    if (why) options.warn(`admission cannot read ${each}: ${why}`)
+  }
+  const registry = createRegistryClient({
+    fetch,
+    now: Date.now,
+    ...(await loginsOf(options)),
+    // The user named this host, so allow it even if private, and the signature repositories too.
+    allowedHosts: [host, ...sources, ...(config?.registries.allow ?? [])],
+    plainHttpHosts: [...plain, ...(config?.registries.plainHttp ?? [])],
+  })
+  // The config's token is for the config's Vault only.
+  const vault =
+    settings.kms.vault?.address === config?.kms.vault?.address ? config?.kms.vault : undefined
+  const kms = createKmsKeys({
+    port: kmsFrom({ env }),
+    vaultPort: vaultFrom({ env }, vault && env[vault.tokenEnv] ? vault.tokenEnv : 'VAULT_TOKEN'),
+    now: Date.now,
+    ...settings.kms,
+  })
+  const revocation = { fetch, allowedHosts: config?.revocation?.allow ?? [] }
+  return { registry, verifier: createVerifier({ now: Date.now, kms, thorough: true, revocation }) }
+}
+
+/** What the config lacks for a registry that this command reads all the same. */
+function whyUnreachable(
+  host: string,
+  { registries }: Config,
+  isPlain: boolean,
+): string | undefined {
+  const { plainHttp: plainHttpHosts, allow: allowedHosts = [] } = registries
+  const addresses = createAddressPolicy({ plainHttpHosts, allowedHosts })
+  const lacks = `it is not in registries.${isPlain ? 'plainHttp' : 'allow'}`
+  try {
+    return addresses.baseUrl(host).protocol === 'https:' && isPlain ? lacks : undefined
+  } catch {
+    return lacks
+  }
+}
+
+/** The config's logins, then the user's: the config's secrets are seldom on a desk. */
+async function loginsOf({
+  settings: { config },
+  env,
+  signal,
+  warn,
+}: ClientOptions): Promise<RegistryLogins> {
+  const docker = await dockerLogins({ env, signal }, warn)
+  if (config === undefined)
+    return { credentials: docker, credentialsFor: () => docker, tokenHosts: {} }
+  const said = new Set<string>()
+  const unused = (why: string) => {
+    if (!said.has(why)) warn(`a login of the config is not used: ${why}`)
+    said.add(why)
+  }
+  const orDocker =
+    (port: CredentialsPort): CredentialsPort =>
+    async (...call) => {
+      const found = await port(...call).catch((thrown: unknown) => {
+        const isOurs = thrown instanceof AdmissionError && thrown.code === 'CONFIG_INVALID'
+        if (!isOurs) throw thrown
+        unused(thrown.message)
+      })
+      return found ?? docker(...call)
+    }
+  const platform: Platform = {
+    env,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+    awsCredentials: async () =>
+      (await import('#functions/adapters/kms/aws.ts')).defaultAwsCredentials(),
+  }
+  const logins = registryLogins(withVariables(config, env, unused), platform)
+  return {
+    ...logins,
+    credentials: orDocker(logins.credentials),
+    credentialsFor: (names) => orDocker(logins.credentialsFor(names)),
+  }
+}
+
+/** The config's registries without the logins whose variables are not set. */
+function withVariables(
+  config: Config,
+  env: Io['env'],
+  unused: (why: string) => void,
+): Config['registries'] {
+  const missing = missingVariables(config, env)
+  const credentials = config.registries.credentials.filter((source) => {
+    const name = missing.find((each) => Object.values(source).includes(each))
+    if (name !== undefined) unused(`variable ${name} is not set`)
+    return name === undefined
+  })
+  return { ...config.registries, credentials }
+}

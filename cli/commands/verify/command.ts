@@ -1,0 +1,154 @@
+import type { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { faultList, formatOption, print } from '#cli/common/output.ts'
+import { plainHttpOption } from '#cli/common/plain-http.ts'
+import { loadPolicyFolder, type TellNote } from '#cli/config/policy-files.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { parseReference } from '#shared/image/reference.ts'
+import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
+import type { Attestor } from '#shared/signature/types.ts'
+import { openClients } from './clients.ts'
+import { type Demands, demandsOf } from './demands.ts'
+import { examineImage } from './examine.ts'
+import { ListsEndCommand } from './lists.ts'
+import { defined, type SettingOptions, type Settings, settingsOf } from './settings.ts'
+import { attestorOf, namesSigner, withSignerOptions } from './signer-options.ts'
+import { reportText } from './text.ts'
+
+interface VerifyOptions extends SettingOptions {
+  attestor?: string
+  any?: true
+  plainHttp?: string[]
+  output: Format
+}
+
+/** What the further words of an option that takes several must contain. */
+const LISTS = { '-a': '=', '--annotation': '=', '--annotations': '=', '--kms-endpoint': '://' }
+
+/**
+ * `countersign verify IMAGE`: verifies an image against a policy's attestors or a single signer.
+ */
+export function verifyCommand(cli: Cli): Command {
+  const command = new ListsEndCommand('verify', LISTS)
+    .description(
+      "Verify an image against a policy's attestors and explain the result of each signature and attestation.",
+    )
+    .argument('<image>', 'image reference, by tag or digest')
+    .option(
+      '--policy <file>',
+      "policy document or folder to verify against (default: the config's policies)",
+    )
+  return withSignerOptions(command)
+    .addOption(
+      configOption(
+        // A policy or signer that is named means the same in every folder.
+        (options) => (options.policy === undefined && !namesSigner(options) ? 'optional' : 'named'),
+        'the config with registries, logins, trusted roots and key services; not searched for with --policy or a signer',
+      ),
+    )
+    .option('--attestor <name>', 'verify against this attestor only')
+    .option('--any', 'one attestor that verifies is enough, even if the policy wants more')
+    .addOption(plainHttpOption())
+    .option('--region <name>', 'KMS region of references without one (default: $AWS_REGION)')
+    .option('--kms-endpoint <url...>', 'endpoints that awskms:// references may name')
+    .option('--vault-address <url>', 'Vault of hashivault:// keys (default: $VAULT_ADDR)')
+    .option('--vault-mount <mount>', 'its transit engine (default: transit)')
+    .option('--vault-namespace <name>', 'its namespace (default: $VAULT_NAMESPACE)')
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(
+      cli.action('verify', (image: string, options: VerifyOptions) =>
+        verify(cli.io, image, options),
+      ),
+    )
+}
+
+async function verify(io: Io, image: string, options: VerifyOptions): Promise<ExitCode> {
+  const reference = parseReference(image)
+  const settings = await settingsOf(options, io.env)
+  const warn = (note: string) => io.err(`countersign verify: ${note}\n`)
+  const demands = await chosenDemands(image, options, settings, warn)
+  io.err(faultList(settings.notes()))
+  const attestors = demands.checks.map(({ attestor }) => attestor)
+  for (const note of new Set(attestors.flatMap(notesOn))) warn(note)
+  const live = await openClients(reference, attestors, {
+    settings,
+    plainHttp: options.plainHttp,
+    env: io.env,
+    signal: io.signal,
+    warn,
+  })
+  const report = await examineImage(reference, demands, {
+    live,
+    any: options.any === true,
+    signal: io.signal,
+    warn,
+  })
+  print(io, options.output, report, () => reportText(io, report))
+  return report.verdict === 'verified' ? 0 : 1
+}
+
+async function chosenDemands(
+  image: string,
+  options: VerifyOptions,
+  { kms, policies: loading, folder }: Settings,
+  warn: (note: string) => void,
+): Promise<Demands> {
+  const attestor = await attestorOf(options, kms, loading)
+  if (options.policy === undefined && attestor !== undefined) {
+    return { checks: [{ attestor }], validations: [] }
+  }
+  const where = options.policy ?? folder
+  if (where === undefined || attestor !== undefined) {
+    const reason =
+      'give either --policy or a signer: --key, --certificate-identity or --certificate'
+    throw new AdmissionError('CONFIG_INVALID', reason)
+  }
+  const settings = {
+    ...loading,
+    kmsEndpoints: kms.endpoints ?? [],
+    ...defined({ kmsRegion: kms.region, kmsVault: kms.vault }),
+  }
+  const tell: TellNote = ({ file, message }) => warn(`${file} ${message}`)
+  const { policies, warnings } = await loadPolicyFolder(where, settings, tell)
+  // Warnings without a line are about files that bring no policy. The others are for `lint`.
+  for (const note of warnings) if (note.line === 0) tell(note)
+  return demandsOf(policies, { image, where, attestor: options.attestor, warn })
+}
+
+/** What makes an attestor mean something else than it seems to. */
+function notesOn(attestor: Attestor): string[] {
+  const identities = attestor.kind === 'cosign-keyless' ? attestor.identities : []
+  const starred = identities
+    .flatMap(({ subject, issuer }) => [subject, issuer])
+    .filter((text) => text?.includes('*'))
+    .map((text) => `${text} is compared exactly, so its * is no wildcard: use a regular expression`)
+  const notes = [...starred, expiryNote(attestor, Date.now()) ?? []].flat()
+  return notes.map((note) => `attestor ${attestor.name}: ${note}`)
+}
+
+const HELP = `
+Of a folder, only the policies whose matchImageReferences match the image are asked. Each attestor
+is asked for what its policy's expressions ask of it: a signature, attestations or both. Its
+validations decide which attestors have to verify, as at admission. Where a validation needs a
+request, every attestor that it asks for has to.
+
+Registry logins come from the config, then from $DOCKER_CONFIG/config.json or ~/.docker/config.json.
+Policies that name no trusted root use Sigstore's public-good instance, as it came with this program
+or as the config's trust list has it. A key or a certificate alone proves who signed; with
+--trusted-root a log has to have seen it as well.
+
+Exit codes: 0 verified, 1 rejected or could not tell, 2 bad input.
+
+Examples:
+  $ countersign verify registry.example.com/shop/api:1.4.2 --config infra/countersign.yaml
+  $ countersign verify registry.example.com/shop/api:1.4.2 --key cosign.pub
+  $ countersign verify registry.example.com/shop/api:1.4.2 \\
+      --certificate-identity https://ci.example.com/shop/release.yml@refs/heads/main \\
+      --certificate-oidc-issuer https://token.actions.githubusercontent.com
+  $ countersign verify registry.example.com/shop/api:1.4.2 --certificate-chain ca.pem --annotation stage=ci
+  $ countersign verify registry.example.com/shop/api:1.4.2 --key awskms:///alias/release --region eu-central-1
+  $ VAULT_TOKEN=… countersign verify registry.example.com/shop/api:1.4.2 --key hashivault://release --vault-address https://vault.example.com:8200
+  $ countersign verify localhost:5000/api:dev --plain-http --policy p.yaml --attestor release --output json
+`

@@ -1,0 +1,92 @@
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { createIsolate } from '#shared/engine/isolate.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import type { ImageReference } from '#shared/image/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import type { RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
+import type { Check, Demands } from './demands.ts'
+import { judgeByAny, judgeByPolicies } from './judge.ts'
+import { type ImageReport, toAttestorReport, verdictOf } from './report.ts'
+import { evaluateOnImage } from './validations.ts'
+
+export interface ExamineOptions {
+  live: Live
+  /** One attestor that verifies is enough. */
+  any: boolean
+  signal: AbortSignal
+  warn(note: string): void
+}
+
+/** Deadline for the whole verification, milliseconds: a large SBOM on a slow line. */
+const TIMEOUT_MS = 120_000
+const CLUSTER = 'command-line'
+
+/** Makes every check, and then evaluates the validations. Never throws. */
+export async function examineImage(
+  reference: ImageReference,
+  { checks, validations: policies }: Demands,
+  options: ExamineOptions,
+): Promise<ImageReport> {
+  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(TIMEOUT_MS)])
+  const { verifier } = options.live
+  const session = options.live.registry.session(signal)
+  const sessionOf = ({ policy }: Check) =>
+    policy?.credentials ? session.withCredentials(policy.credentials) : session
+  let image: ResolvedImage
+  try {
+    image = await resolve(reference, new Set(checks.map(sessionOf)))
+  } catch (thrown) {
+    const reason = toAdmissionError(thrown, `resolving ${reference.text}`).message
+    return { image: reference.text, verdict: 'inconclusive', reason, attestors: [] }
+  }
+  const found = await Promise.all(
+    checks.map(async (check) => {
+      const { attestor, attestation } = check
+      // No verdict passes from one login to another: the checks all begin before any is cached, and
+      // the validations have another scope.
+      const context = { cluster: `${CLUSTER} checks`, registry: sessionOf(check), signal }
+      const verification = await (attestation === undefined
+        ? verifier.verifyImage(image, attestor, context)
+        : verifier.verifyAttestation(image, attestation, attestor, context))
+      return toAttestorReport(check, verification)
+    }),
+  )
+  const { digest } = image.descriptor
+  // The same session, so that nothing is downloaded twice.
+  const live = async () => ({ verifier, registry: { session: () => session } })
+  const outcomes = { onMissing: 'verify', lifetimeMs: 0 } as const
+  const inquiry = createIsolate({ policies, live, outcomes, now: Date.now }).inquiryFor({
+    cluster: CLUSTER,
+    signal,
+  })
+  const pinned = reference.digest === undefined ? `${reference.text}@${digest}` : reference.text
+  const evaluate = (asked: readonly CompiledPolicy[]) => evaluateOnImage(asked, pinned, inquiry)
+  const { reports, validations } = options.any
+    ? await judgeByAny(found, policies, evaluate, options.warn)
+    : judgeByPolicies(checks, found, await evaluate(policies))
+  const attestations = reports.filter(({ attestation }) => attestation !== undefined)
+  return {
+    image: reference.text,
+    digest,
+    ...verdictOf(reports, validations, options.any),
+    attestors: reports.filter(({ attestation }) => attestation === undefined),
+    ...(attestations.length > 0 && { attestations }),
+    ...(validations.length > 0 && { validations }),
+  }
+}
+
+/** With each policy's logins until one succeeds, as in admission. Throws the first error. */
+async function resolve(
+  reference: ImageReference,
+  sessions: Iterable<RegistrySession>,
+): Promise<ResolvedImage> {
+  const faults: unknown[] = []
+  for (const session of sessions) {
+    try {
+      return await session.resolve(reference)
+    } catch (thrown) {
+      faults.push(thrown)
+    }
+  }
+  throw faults[0]
+}

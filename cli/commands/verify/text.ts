@@ -1,0 +1,60 @@
+import { plainHttpHint } from '#cli/common/faults.ts'
+import type { Io } from '#cli/common/io.ts'
+import type { AttestorReport, ImageReport, Status } from './report.ts'
+
+/** The report for people. Its first and its last line have the verdict. */
+export function reportText(io: Io, report: ImageReport): string {
+  const { bold, dim } = io.colors
+  const {
+    image,
+    digest,
+    verdict,
+    reason = '',
+    attestors,
+    attestations = [],
+    validations = [],
+  } = report
+  const parts = [
+    ...[...attestors, ...attestations].map((each) => attestorLines(io, each)),
+    ...validations.map(({ policy, status, detail }) => [
+      `${word(io, status)}  ${bold(policy)}  ${dim('validations')}`,
+      ...(status === 'verified' ? [] : [`  ${detail}`]),
+    ]),
+  ]
+  // Each part has its own reason.
+  const because = parts.length === 0 ? `: ${reason}${plainHttpHint(reason)}` : ''
+  const head = [
+    `${word(io, verdict)}: ${bold(image)}`,
+    ...(digest === undefined ? [] : [dim(digest)]),
+  ]
+  return `${[head, ...parts, [`${word(io, verdict)}${because}`]].map((lines) => lines.join('\n')).join('\n\n')}\n`
+}
+
+function word({ colors }: Io, status: Status): string {
+  if (status === 'inconclusive') return colors.yellow('could not tell')
+  return status === 'verified' ? colors.green(status) : colors.red(status)
+}
+
+function attestorLines(io: Io, report: AttestorReport): string[] {
+  const { bold, dim, green, red } = io.colors
+  const { attestor, policy, attestation, type, key, status, detail, newest, signatures } = report
+  const name = policy === undefined ? attestor : `${policy}/${attestor}`
+  const what =
+    attestation === undefined ? '' : `  attestation ${bold(attestation)} ${dim(`(${type})`)}`
+  // The reason for each signature is listed below, so the summary omits it.
+  const counted = `none of ${signatures.length} ${attestation === undefined ? 'signatures' : 'attestations'} counts`
+  const summary = status === 'rejected' && signatures.length > 0 ? counted : detail
+  const aside = report.decides === false ? dim('  (does not decide)') : ''
+  const lines = [`${word(io, status)}  ${bold(name)}  ${dim(key)}${what}${aside}`, `  ${summary}`]
+  const mark = (isRight: boolean) => (isRight ? green('✓') : red('✗'))
+  for (const { source, location, verified, detail: said, checks = [] } of signatures) {
+    lines.push(
+      `  ${mark(verified)} ${source.padEnd(8)} ${location}${location === newest ? '  (the newest)' : ''}`,
+    )
+    for (const { check, passed, detail: found } of checks) {
+      lines.push(`      ${mark(passed)} ${check.padEnd(11)} ${found}`)
+    }
+    if (checks.length === 0) lines.push(`      ${said}`)
+  }
+  return lines
+}

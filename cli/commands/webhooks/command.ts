@@ -1,0 +1,200 @@
+import { Command, Option } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
+import { faultList } from '#cli/common/output.ts'
+import { AdmissionError, unreachable } from '#shared/errors.ts'
+import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
+import { filesOf, type OutputFile, yamlOf } from './files.ts'
+import type { SetupOptions } from './options.ts'
+import { type ClusterSetup, FLAVOURS, setUpCluster } from './setup.ts'
+import { setupText } from './text.ts'
+import { TOKEN_VARIABLE } from './token.ts'
+import { differingFiles, staleFiles, writeFiles } from './write.ts'
+
+interface WebhooksOptions extends SetupOptions {
+  output?: Format
+  out?: string
+  check?: true
+}
+
+/** `countersign webhooks`: the webhook configurations of one cluster, from its policies. */
+export function webhooksCommand(cli: Cli): Command {
+  return new Command('webhooks')
+    .description('Generate the webhook configurations for the policies of one cluster.')
+    .requiredOption('--cluster <name>', 'the cluster, as the config names it')
+    .addOption(configOption('required'))
+    .option(
+      '--token-file <file>',
+      'the token of the cluster, - for standard input (default: $COUNTERSIGN_TOKEN)',
+    )
+    .option(
+      '--token-placeholder [text]',
+      `write this instead of the token, \${${TOKEN_VARIABLE}} when absent`,
+    )
+    .addOption(
+      new Option(
+        '--flavour <flavour>',
+        'url: objects for kubectl. static: files of manifest-based admission. kustomize: a base. image-policy: files of ImagePolicyWebhook',
+      )
+        .choices(FLAVOURS)
+        .default('url'),
+    )
+    .option(
+      '--base-name <name>',
+      `suffix of the generated names; ${KYVERNO_BASE_NAME} gives the names that Kyverno uses`,
+      DEFAULT_BASE_NAME,
+    )
+    .option(
+      '--ca-bundle <file>',
+      'PEM CA certificates of the endpoint (default: those of the config)',
+    )
+    .option(
+      '--service <namespace/name>',
+      'reach the endpoint through this Service; append :port if needed',
+    )
+    .option(
+      '--kubernetes <version>',
+      'version of the API server, such as 1.36 (default: that of the config)',
+    )
+    .option('--companion', 'also write native admission policies for the two annotations')
+    .option(
+      '--image-policy',
+      'also write the ImagePolicyWebhook files, for clusters with imageReview',
+    )
+    .option('--force-ignore', 'fail open everywhere, whatever policies say')
+    .option(
+      '--no-safe-selectors',
+      'do not exclude kube-system, kube-node-lease and break-glass namespaces',
+    )
+    .option(
+      '--server-folder <folder>',
+      'folder for the generated files on the host of the API server',
+      '/etc/kubernetes/countersign',
+    )
+    .option('--out <folder>', 'write files')
+    .option('--check', 'write nothing: exit with 1 when the files in --out differ')
+    .addOption(
+      new Option('-o, --output <format>', 'output format (default: yaml, with --out text)').choices(
+        FORMATS,
+      ),
+    )
+    .addHelpText('after', HELP)
+    .action(cli.action('webhooks', (options: WebhooksOptions) => run(cli.io, options)))
+}
+
+async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
+  const { out, check, serverFolder } = options
+  if (out?.trim() === '') {
+    throw new AdmissionError('CONFIG_INVALID', '--out: expected the name of a folder')
+  }
+  if (check && out === undefined) {
+    throw new AdmissionError(
+      'CONFIG_INVALID',
+      '--check compares with the files of --out: name the folder',
+    )
+  }
+  if (!/^\/[^\s\p{C}]*[^\s\p{C}/]$/u.test(serverFolder)) {
+    throw new AdmissionError(
+      'CONFIG_INVALID',
+      `--server-folder ${serverFolder}: expected an absolute path, as API servers do`,
+    )
+  }
+  const setup = await setUpCluster(io, options, Date.now())
+  const files = filesOf(setup, serverFolder)
+  if (out !== undefined && check) return compare(io, files, out)
+  if (out !== undefined) {
+    await writeFiles(out, files)
+    for (const name of await staleFiles(out, files)) {
+      io.err(`${out}/${name} is left from an earlier run: remove it\n`)
+    }
+  }
+  const format = options.output ?? (out === undefined ? 'yaml' : 'text')
+  print(io, format, { setup, files, out })
+  return 0
+}
+
+async function compare(io: Io, files: readonly OutputFile[], out: string): Promise<ExitCode> {
+  const differing = await differingFiles(out, files)
+  const stale = await staleFiles(out, files)
+  for (const name of differing) io.out(`${out}/${name} is not what would be written\n`)
+  for (const name of stale) io.out(`${out}/${name} would not be written\n`)
+  if (differing.length + stale.length > 0) return 1
+  io.out(`${out}: all ${files.length} files are what would be written\n`)
+  return 0
+}
+
+function print(
+  io: Io,
+  format: Format,
+  {
+    setup,
+    files,
+    out,
+  }: { setup: ClusterSetup; files: readonly OutputFile[]; out: string | undefined },
+): void {
+  // Output meant for kubectl must omit the files that are not API objects.
+  const printed =
+    setup.flavour === 'static' || setup.flavour === 'image-policy'
+      ? files
+      : files.filter(({ name, isForServer }) => !isForServer && name !== 'kustomization.yaml')
+  switch (format) {
+    case 'text':
+      io.out(setupText(io, setup, files, out))
+      return
+    case 'yaml':
+      io.err(notesText(setup, files, printed, out))
+      io.out(printed.map(yamlOf).join('---\n'))
+      return
+    case 'json': {
+      io.err(notesText(setup, files, printed, out))
+      const items = printed.flatMap(({ objects }) => objects)
+      io.out(`${JSON.stringify({ apiVersion: 'v1', kind: 'List', items }, null, 2)}\n`)
+      return
+    }
+    default:
+      unreachable(format)
+  }
+}
+
+function notesText(
+  { notes }: ClusterSetup,
+  files: readonly OutputFile[],
+  printed: readonly OutputFile[],
+  out: string | undefined,
+): string {
+  const rest = files.filter((file) => !printed.includes(file)).map(({ name }) => name)
+  const hidden =
+    rest.length === 0 || out !== undefined
+      ? ''
+      : `not printed: ${rest.join(', ')}; --out writes them\n`
+  return `${faultList(notes)}${hidden}`
+}
+
+const HELP = `
+Webhook URLs contain the cluster's token, and the config has only its hash: pass the token, or a
+placeholder to fill in at deployment. Only the cluster's own policies are included. If the API
+server would refuse the result, every fault is listed and nothing is generated.
+
+Excluded by default: kube-system, kube-node-lease, and namespaces with the label
+countersign.dev/break-glass, so that a cluster can start and be repaired while the functions are
+down. Add selectors of your own under clusters[].webhooks in the config.
+
+A cluster with mtls or bearer also gets an AdmissionConfiguration and a kubeconfig; to use them you
+must control the API server's flags. The same goes for ImagePolicyWebhook, in clusters with
+imageReview: --flavour image-policy writes only its files, and --image-policy adds them to another
+flavour, with all plugins in one AdmissionConfiguration. That plugin fails closed and reviews Pods
+only, in every namespace.
+
+Apply this after deploying a new policy, and before deploying without an old one. A plain kubectl
+apply leaves companions that are no longer printed: docs/changing-policies.md has one that prunes.
+
+Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
+
+Examples:
+  $ countersign webhooks --cluster prod-eu --token-file prod-eu.token | kubectl apply -f -
+  $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu
+  $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu --check
+  $ countersign webhooks --cluster edge --token-file - --flavour static --kubernetes 1.37 --out edge
+  $ countersign webhooks --cluster edge --token-file - --flavour image-policy --out edge
+  $ countersign webhooks --cluster prod-eu --token-placeholder --companion -o text
+`

@@ -1,0 +1,279 @@
+import { clusterNamed, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import type { Io } from '#cli/common/io.ts'
+import { placeholderNotes } from '#cli/common/placeholder.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
+import { type Endpoints, endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
+import type { Fault } from '#shared/errors.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { type Companion, companionPolicies } from '#shared/webhook/companion/generate.ts'
+import { generateWebhooks, type NeededWebhook, neededWebhooks } from '#shared/webhook/generate.ts'
+import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
+import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
+import { SAFE_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
+import { mergeSelectors } from '#shared/webhook/selectors.ts'
+import type {
+  GeneratedWebhooks,
+  WebhookNote,
+  WebhookOptions,
+  WebhookTarget,
+} from '#shared/webhook/types.ts'
+import { type CaBundle, caFileOf, readCaBundle } from './ca.ts'
+import { type ReviewPluginSetup, reviewPluginRefusals, setUpReviewPlugin } from './image-review.ts'
+import type { Flavour, SetupOptions } from './options.ts'
+import { Refusals } from './refusals.ts'
+import { reviewPluginNotes, safetyNotes } from './safety.ts'
+import { targetOf } from './target.ts'
+import { type UrlToken, urlToken } from './token.ts'
+import { minorOf, staticNotes } from './version.ts'
+
+export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
+
+/** The validated admission configuration of one cluster, before it is laid out as files. */
+export interface ClusterSetup {
+  cluster: ClusterConfig
+  /** The URL or Service that the webhooks call. */
+  target: WebhookTarget
+  flavour: Flavour
+  token: UrlToken
+  /** Absent if only the review plugin is configured. */
+  webhooks?: Pick<GeneratedWebhooks, 'mutating' | 'validating'>
+  companion: Companion['objects']
+  reviewPlugin?: ReviewPluginSetup
+  /** How the API server authenticates itself. */
+  credentials: readonly CallerCredential[]
+  ca?: CaBundle
+  /** Warnings for the operator, such as which requests bypass verification. */
+  notes: readonly WebhookNote[]
+}
+
+/**
+ * Generates and validates a cluster's setup. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every
+ * fault in the config, the policies and the generated objects. `now` is epoch milliseconds.
+ */
+export async function setUpCluster(
+  io: Io,
+  options: SetupOptions,
+  now: number,
+): Promise<ClusterSetup> {
+  const { deployment } = await loadDeployment(options.config, onStderr(io, 'webhooks'))
+  const { clusters } = deployment.config
+  const cluster = clusterNamed(deployment.config, options.cluster, options.config)
+  const refusals = new Refusals(cluster.name)
+  const checked = await checkOptions(refusals, options, cluster, clusters.indexOf(cluster))
+  refusals.add(expiryFaults(cluster, clusters.indexOf(cluster), now))
+  const token = await refusals.from(() => urlToken(io, options, cluster))
+  const caPath = caFileOf(options, cluster)
+  const ca = caPath === undefined ? undefined : await refusals.from(() => readCaBundle(caPath, now))
+  const inputs: SetupInputs = {
+    options,
+    cluster,
+    endpoints: endpointsOf(endpointOf(deployment.config, cluster)),
+    credentials: credentialsOf(cluster),
+    policies: policiesFor(deployment, cluster),
+    onMissing: deployment.config.outcomes.onMissing,
+    ...(checked?.minor !== undefined && { minor: checked.minor }),
+    ...(ca && { caBundle: ca.base64 }),
+  }
+  const parts = checked && (await checkedParts(refusals, inputs, token))
+  refusals.throwIfAny()
+  if (!checked || !token || !parts) throw new TypeError('refused without a reason')
+  const { target, webhooks, companion, reviewPlugin } = parts
+  return {
+    cluster,
+    target,
+    flavour: options.flavour,
+    token,
+    ...(webhooks && { webhooks }),
+    companion: companion?.objects ?? [],
+    ...(reviewPlugin && { reviewPlugin }),
+    credentials: inputs.credentials,
+    ...(ca && { ca }),
+    notes: [
+      ...(target.kind === 'url' ? placeholderNotes(deployment.config, [cluster]) : []),
+      ...notesOn(inputs, parts, [...checked.notes, ...token.notes]),
+    ],
+  }
+}
+
+/**
+ * Checks the options against the cluster. Returns the Kubernetes minor version and notes for the
+ * operator, or undefined after recording a refusal.
+ */
+async function checkOptions(
+  refusals: Refusals,
+  options: SetupOptions,
+  cluster: ClusterConfig,
+  index: number,
+): Promise<{ minor: number | undefined; notes: readonly string[] } | undefined> {
+  const checked = await refusals.from(() => {
+    const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
+    return { minor, notes: options.flavour === 'static' ? staticNotes(options, minor) : [] }
+  })
+  if (wantsReviewPlugin(options)) refusals.add(reviewPluginRefusals(options, cluster, index))
+  return refusals.isEmpty ? checked : undefined
+}
+
+function expiryFaults({ name, notAfter }: ClusterConfig, index: number, now: number): Fault[] {
+  if (notAfter === undefined || Date.parse(notAfter) > now) return []
+  const message = `the functions know no cluster ${name} since ${notAfter}, so that webhooks with failurePolicy Fail would let nothing in: give it a later end, build and deploy`
+  return [{ path: `clusters[${index}].notAfter`, message }]
+}
+
+function wantsReviewPlugin({ flavour, imagePolicy }: SetupOptions): boolean {
+  return flavour === 'image-policy' || imagePolicy === true
+}
+
+/** All inputs of generation except the token. */
+interface SetupInputs {
+  options: SetupOptions
+  cluster: ClusterConfig
+  endpoints: Endpoints
+  credentials: readonly CallerCredential[]
+  policies: readonly CompiledPolicy[]
+  onMissing: Config['outcomes']['onMissing']
+  minor?: number
+  caBundle?: string
+}
+
+interface Parts {
+  target: WebhookTarget
+  webhooks: GeneratedWebhooks | undefined
+  companion: Companion | undefined
+  reviewPlugin: ReturnType<typeof setUpReviewPlugin> | undefined
+}
+
+/** A well-formed dummy token to validate with, since the API server never sees the placeholder. */
+const DUMMY_TOKEN = 'a'.repeat(32)
+
+async function checkedParts(
+  refusals: Refusals,
+  inputs: SetupInputs,
+  token: UrlToken | undefined,
+): Promise<Parts | undefined> {
+  const isKnown = token !== undefined && !token.isPlaceholder
+  const checked = await refusals.from(() => partsOf(inputs, isKnown ? token.text : DUMMY_TOKEN))
+  if (checked === undefined) return undefined
+  const { webhooks, companion, reviewPlugin } = checked
+  refusals.add([webhooks, companion, reviewPlugin].flatMap((part) => part?.faults ?? []))
+  return token === undefined || isKnown ? checked : partsOf(inputs, token.text)
+}
+
+async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
+  const { options, cluster, endpoints, credentials, policies, onMissing, minor, caBundle } = inputs
+  const ca = caBundle === undefined ? {} : { caBundle }
+  const target = targetOf(options, endpoints, `/v1/${cluster.name}/${token}`)
+  const webhookOptions = optionsFor(options, cluster, {
+    target,
+    onMissing,
+    ...(minor !== undefined && { minor }),
+    ...ca,
+  })
+  const webhooks =
+    options.flavour === 'image-policy'
+      ? undefined
+      : await generateWebhooks(policies, webhookOptions)
+  const companion =
+    options.companion && webhooks && (await companionPolicies(webhooks.mutating, webhookOptions))
+  const folder = options.serverFolder
+  const reviewPlugin = wantsReviewPlugin(options)
+    ? setUpReviewPlugin({ cluster, policies, endpoints, token, credentials, folder, ...ca })
+    : undefined
+  return { target, webhooks, companion, reviewPlugin }
+}
+
+/** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
+function notesOn(
+  { options, cluster }: SetupInputs,
+  { webhooks, companion, reviewPlugin }: Parts,
+  first: readonly string[],
+): WebhookNote[] {
+  const about = (messages: readonly string[], path = `cluster ${cluster.name}`) =>
+    messages.map((message) => ({ path, message }))
+  return [
+    ...about(first),
+    ...(webhooks?.notes ?? []),
+    ...(companion?.notes ?? []),
+    ...(webhooks ? about(safetyNotes(options, cluster)) : []),
+    ...(reviewPlugin ? about(reviewPluginNotes(options, reviewPlugin), REVIEW_PLUGIN) : []),
+  ]
+}
+
+/** The webhook configurations that the command writes without any option, for another target. */
+export function defaultWebhooks(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  more: Pick<WebhookOptions, 'target' | 'minor'>,
+): Promise<GeneratedWebhooks> {
+  return generateWebhooks(policiesFor(deployment, cluster), defaults(deployment, cluster, more))
+}
+
+/**
+ * What each policy needs of those configurations. They are made for the newest Kubernetes, which
+ * takes the most match conditions, so that those written for any `--kubernetes` are among them.
+ */
+export function defaultNeeds(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  safeSelectors: boolean,
+): Promise<NeededWebhook[]> {
+  const more = { target: { kind: 'url', base: '' }, minor: NEWEST_MINOR } as const
+  const options = defaults(deployment, cluster, more, safeSelectors)
+  return neededWebhooks(policiesFor(deployment, cluster), options)
+}
+
+function defaults(
+  { config }: Deployment,
+  cluster: ClusterConfig,
+  more: Pick<WebhookOptions, 'target' | 'minor'>,
+  safeSelectors = true,
+): WebhookOptions {
+  const { onMissing } = config.outcomes
+  return optionsFor({ flavour: 'url', safeSelectors }, cluster, { ...more, onMissing })
+}
+
+function policiesFor(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
+  const { granted } = policiesOf(deployment, cluster, nodeHash)
+  return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
+}
+
+function optionsFor(
+  {
+    baseName,
+    forceIgnore,
+    safeSelectors,
+    flavour,
+  }: Omit<SetupOptions, 'config' | 'cluster' | 'serverFolder'>,
+  { name, webhooks = {}, timeouts }: ClusterConfig,
+  more: Pick<WebhookOptions, 'target' | 'onMissing' | 'minor' | 'caBundle'>,
+): WebhookOptions {
+  const safe = safeSelectors ? SAFE_NAMESPACES : undefined
+  const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)
+  const { objectSelector, excludeBootstrap } = webhooks
+  return {
+    ...more,
+    ...(baseName !== undefined && { baseName }),
+    ...(namespaceSelector !== undefined && { namespaceSelector }),
+    ...(objectSelector !== undefined && { objectSelector }),
+    ...(forceIgnore !== undefined && { forceIgnore }),
+    ...(excludeBootstrap !== undefined && { excludeBootstrap }),
+    timeouts,
+    isStatic: flavour === 'static',
+    labels:
+      baseName === KYVERNO_BASE_NAME
+        ? { 'webhook.kyverno.io/managed-by': 'kyverno' }
+        : { 'app.kubernetes.io/managed-by': 'countersign', 'countersign.dev/cluster': name },
+    // Keeps the admissions enforcer of AKS from rewriting the selectors.
+    annotations: { 'admissions.enforcer/disabled': 'true' },
+  }
+}
+
+function credentialsOf({ mtls, bearer }: ClusterConfig): CallerCredential[] {
+  return [
+    ...(mtls === undefined ? [] : ['certificate' as const]),
+    ...(bearer === undefined ? [] : ['bearer' as const]),
+  ]
+}

@@ -1,0 +1,72 @@
+import type { Io } from '#cli/common/io.ts'
+import { count, faultList } from '#cli/common/output.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
+import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
+import type { OutputFile } from './files.ts'
+import type { ReviewPluginSetup } from './image-review.ts'
+import type { ClusterSetup } from './setup.ts'
+
+/** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
+export function setupText(
+  io: Io,
+  setup: ClusterSetup,
+  files: readonly OutputFile[],
+  where: string | undefined,
+): string {
+  const { bold } = io.colors
+  const { mutating, validating } = setup.webhooks ?? {}
+  const wide = Math.max(0, ...files.map(({ name }) => name.length))
+  const lines = files.map(({ name, isForServer, isSecret }) => {
+    const use = isForServer ? 'for the API server' : 'kubectl apply'
+    return `  ${name.padEnd(wide)}  ${use}${isSecret ? ', holds the token of the cluster' : ''}\n`
+  })
+  return [
+    `${bold(`cluster ${setup.cluster.name}`)}, ${setup.flavour}\n`,
+    ...(mutating === undefined ? [] : [configurationText(io, mutating)]),
+    ...(validating === undefined ? [] : [configurationText(io, validating)]),
+    ...setup.companion.map(({ kind, metadata }) => `${kind} ${metadata.name}\n`),
+    ...(setup.reviewPlugin === undefined ? [] : [reviewPluginText(io, setup.reviewPlugin)]),
+    setup.notes.length === 0 ? '' : `${bold('notes')}\n${faultList(setup.notes)}`,
+    where === undefined ? '' : `${bold('files')} in ${where}\n${lines.join('')}`,
+  ].join('')
+}
+
+function reviewPluginText(io: Io, { config }: ReviewPluginSetup): string {
+  const { allowTTL, denyTTL, retryBackoff } = config
+  const ttls = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'nothing' : `${seconds} s`))
+  return [
+    `${io.colors.bold(REVIEW_PLUGIN)}\n`,
+    `  keeps yes ${ttls[0]} and no ${ttls[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
+    '    calls /image-review\n',
+    '    about core: pods,pods/ephemeralcontainers (CREATE,UPDATE)\n',
+  ].join('')
+}
+
+function configurationText(io: Io, { kind, metadata, webhooks }: WebhookConfiguration): string {
+  const head = `${io.colors.bold(kind)} ${metadata.name}\n`
+  if (webhooks.length === 0) return `${head}  no policy needs it\n`
+  return head + webhooks.map(webhookText).join('')
+}
+
+function webhookText(webhook: Webhook): string {
+  const { name, rules, failurePolicy, timeoutSeconds, matchPolicy, matchConditions = [] } = webhook
+  const about = rules
+    .map(({ apiGroups, resources, operations }) => {
+      const group = apiGroups.map((each) => each || 'core').join()
+      return `${group}: ${resources.join()} (${operations.join()})`
+    })
+    .join('; ')
+  const facts = [
+    failurePolicy,
+    `${timeoutSeconds} s`,
+    matchPolicy,
+    ...(matchConditions.length > 0 ? [count(matchConditions.length, 'condition')] : []),
+  ]
+  return `  ${name}  ${facts.join(', ')}\n    calls ${policiesText(webhook)}\n    about ${about}\n`
+}
+
+/** The route and policy names of the URL, without the prefix that contains the token. */
+function policiesText({ clientConfig }: Webhook): string {
+  const called = clientConfig.url ?? clientConfig.service?.path ?? ''
+  return /\/n?ivpol\/(?:mutate|validate)\/.*$/.exec(called)?.[0] ?? ''
+}

@@ -1,0 +1,46 @@
+import { countedFaults } from '#cli/files/faults.ts'
+import type { InputFault } from '#shared/apiserver/source.ts'
+import { editDistance } from '#shared/edit-distance.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_LISTED_FAULTS } from '#shared/limits/review.ts'
+
+export function badInput(message: string): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', message)
+}
+
+/** Throws `CONFIG_INVALID` with the place of each fault, if there is any. */
+export function refuseFaults(found: readonly InputFault[]): void {
+  if (found.length === 0) return
+  const faults = found.slice(0, MAX_LISTED_FAULTS).map(({ place, message }) => ({
+    path: place ? `${place.file}:${place.line}:${place.column}` : 'input',
+    message,
+  }))
+  const first = found.length > faults.length ? `; the first ${faults.length}:` : ''
+  throw new AdmissionError('CONFIG_INVALID', `${countedFaults(found)}${first}`, { faults })
+}
+
+/** Comparing names takes quadratic time, and their start is enough to rank them. */
+const COMPARED_CHARS = 100
+
+/** The end of a message about an unknown name: the known one that is most like it. */
+export function suggestion(wanted: string, known: readonly string[]): string {
+  const ranked = known.map((name) => ({
+    name,
+    distance: name.includes(wanted)
+      ? 0
+      : editDistance(name.slice(0, COMPARED_CHARS), wanted.slice(0, COMPARED_CHARS)),
+  }))
+  const [nearest] = ranked.sort((a, b) => a.distance - b.distance)
+  return nearest === undefined ? '' : `; the closest is ${nearest.name}`
+}
+
+/** Throws `CONFIG_INVALID` after SIGINT or SIGTERM: half a run has no verdict. */
+export function refuseInterrupted(signal: AbortSignal): void {
+  if (signal.aborted) throw badInput('interrupted')
+}
+
+/** Suggests `--plain-http` for the TLS errors that a plain HTTP registry causes. */
+export function plainHttpHint(reason: string): string {
+  const isPlain = /ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)/.test(reason)
+  return isPlain ? '; a registry without TLS needs --plain-http' : ''
+}

@@ -1,0 +1,64 @@
+import {
+  type NodeServer,
+  type NodeServerOptions,
+  startNodeServer,
+} from '#functions/runtimes/node.ts'
+import { AdmissionError } from '#shared/errors.ts'
+
+/** The options with which the user chose the address, for messages. */
+export interface AddressFlags {
+  host: string
+  port: string
+}
+
+/** Starts a server. Throws `CONFIG_INVALID`, naming the option to change, if the address cannot be had. */
+export function listen(options: NodeServerOptions, flags: AddressFlags): Promise<NodeServer> {
+  return explainListening(startNodeServer(options), options, flags)
+}
+
+/** The result of `listening`, with the errors of `listen`. */
+export async function explainListening<T>(
+  listening: Promise<T>,
+  options: Pick<NodeServerOptions, 'host' | 'port'>,
+  flags: AddressFlags,
+): Promise<T> {
+  try {
+    return await listening
+  } catch (thrown) {
+    const port = (reason: string) =>
+      `port ${options.port} ${reason}; choose another with ${flags.port}`
+    const host = `${flags.host} ${options.host}: not an address of this machine`
+    const messages: Record<string, string> = {
+      EADDRINUSE: port('is in use'),
+      EACCES: port('is not ours to take'),
+      EADDRNOTAVAIL: host,
+      EAFNOSUPPORT: host,
+      ENOTFOUND: host,
+      EAI_AGAIN: host,
+    }
+    const message = messages[(thrown as { code?: string }).code ?? '']
+    if (message === undefined) throw thrown
+    throw new AdmissionError('CONFIG_INVALID', message, { cause: thrown })
+  }
+}
+
+/** The value of an option as a whole number. Throws `CONFIG_INVALID`. */
+export function wholeNumber(flag: string, text: string, least: number, most: number): number {
+  const value = /^\d+$/.test(text) ? Number(text) : Number.NaN
+  if (value >= least && value <= most) return value
+  const message = `${flag} ${text}: expected a number from ${least} to ${most}`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+/** The value of an option as a port; 0 is any free one. Throws `CONFIG_INVALID`. */
+export function portOf(flag: string, text: string): number {
+  return wholeNumber(flag, text, 0, 65_535)
+}
+
+/** The value of an option as an address to listen on. Throws `CONFIG_INVALID`. */
+export function hostOf(flag: string, text: string | undefined): string | undefined {
+  // To Node an empty address, as from a variable that is not set, means every interface.
+  if (text?.trim() === '')
+    throw new AdmissionError('CONFIG_INVALID', `${flag}: expected an address`)
+  return text?.replace(/^\[(.*)\]$/, '$1')
+}

@@ -1,0 +1,52 @@
+import { writeFile } from 'node:fs/promises'
+import { Option } from 'commander'
+import picocolors from 'picocolors'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { KIB } from '#shared/limits/units.ts'
+import { badInput } from './faults.ts'
+import type { Io } from './io.ts'
+import { escapeOutput } from './terminal.ts'
+
+/** Each write is a system call, so small parts are joined up to what a pipe holds. */
+const BATCH_CHARS = 64 * KIB
+
+/** The `--output-file` option. */
+export function outputFileOption(): Option {
+  return new Option('--output-file <file>', 'write to this file instead of standard output')
+}
+
+/**
+ * Writes what `render` gives to a file, without colours, or else to standard output, which `-` also
+ * names. Text from outside stays text: see `escapeOutput`. Throws `CONFIG_INVALID`.
+ */
+export async function writeOutput(
+  io: Io,
+  file: string | undefined,
+  render: (io: Io) => Iterable<string>,
+): Promise<void> {
+  if (file === undefined || file === '-') {
+    for (const batch of batchesOf(io, render(io))) {
+      io.out(batch)
+      await io.drained()
+    }
+    return
+  }
+  try {
+    const plain = { ...io, colors: picocolors.createColors(false) }
+    await writeFile(file, batchesOf(plain, render(plain)))
+  } catch (thrown) {
+    if (!(thrown instanceof Error && 'syscall' in thrown)) throw thrown
+    throw badInput(`cannot write ${file}: ${fileReason(thrown)}`)
+  }
+}
+
+function* batchesOf(io: Io, parts: Iterable<string>): Generator<string> {
+  let batch = ''
+  for (const part of parts) {
+    batch += part
+    if (batch.length < BATCH_CHARS) continue
+    yield escapeOutput(io, batch)
+    batch = ''
+  }
+  if (batch !== '') yield escapeOutput(io, batch)
+}

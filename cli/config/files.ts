@@ -1,0 +1,88 @@
+import path from 'node:path'
+import { readText } from '#cli/files/read.ts'
+import { located, locatedFault, readYaml, type YamlFile } from '#cli/files/yaml.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { withAuthorities } from './cluster-ca.ts'
+import { configNotes } from './notes.ts'
+import { parseConfig } from './parse.ts'
+import { withBundleKey } from './policy-bundle-key.ts'
+import { type PolicySettings, policyOptionsOf, settingsBesideFaults } from './policy-settings.ts'
+import { loadTrust, type TrustStore } from './trust/store.ts'
+
+/** A config together with the contents of the files it refers to. */
+export interface ConfigFiles {
+  config: Config
+  /** The base of relative paths in the config. */
+  folder: string
+  trust: TrustStore
+  /** The options for loading policies under this config. */
+  policyOptions: LoadOptions
+}
+
+/** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every fault. */
+export async function readConfig(file: string, now: number = Date.now()): Promise<ConfigFiles> {
+  const yaml = await readYaml(file)
+  const checked = checkConfig(yaml)
+  const folder = path.dirname(file)
+  try {
+    const read = async (name: string) => (await readText(name, 'CONFIG_INVALID')).text
+    const [{ clusters }, { policyBundle }, trust] = await allOf([
+      withAuthorities(checked, folder, read),
+      withBundleKey(checked, folder, read),
+      loadTrust(checked.trust ?? [], folder, now),
+    ])
+    const config = { ...checked, clusters, ...(policyBundle !== undefined && { policyBundle }) }
+    const policyOptions = policyOptionsOf(config, trust, now)
+    const notes = () => [
+      ...yaml.lookalikes,
+      ...[...trust.notes(), ...configNotes(config, now)].map((note) => locatedFault(yaml, note)),
+    ]
+    return { config, folder, trust: { ...trust, notes }, policyOptions }
+  } catch (thrown) {
+    throw located(yaml, thrown)
+  }
+}
+
+/**
+ * Salvages the policy settings from a config that `readConfig` rejects. Undefined if the file is
+ * not YAML or those settings are themselves invalid.
+ */
+export async function readPolicySettings(
+  file: string,
+  now: number = Date.now(),
+): Promise<PolicySettings | undefined> {
+  try {
+    const { document } = await readYaml(file)
+    return await settingsBesideFaults(document.toJS(), path.dirname(file), now)
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return undefined
+    throw thrown
+  }
+}
+
+/** Like `Promise.all`, but merges the faults of all rejections into one error. */
+async function allOf<T extends readonly unknown[]>(
+  work: readonly [...{ [K in keyof T]: Promise<T[K]> }],
+): Promise<T> {
+  const settled = await Promise.allSettled(work)
+  const thrown = settled.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []))
+  // The results are in the order of `work`.
+  if (thrown.length === 0) return (await Promise.all(work)) as unknown as T
+  const faults = thrown.flatMap((each) => {
+    if (!(each instanceof AdmissionError) || each.faults.length === 0) throw each
+    return each.faults
+  })
+  const lines = faults.map(({ path: where, message }) => `${where}: ${message}`)
+  throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults, cause: thrown[0] })
+}
+
+/** Validates the document, with any edits. Throws `CONFIG_INVALID` with every fault's position. */
+export function checkConfig(yaml: YamlFile): Config {
+  try {
+    return parseConfig(yaml.document.toJS())
+  } catch (thrown) {
+    throw located(yaml, thrown)
+  }
+}

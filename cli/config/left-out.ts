@@ -1,0 +1,66 @@
+import { stat } from 'node:fs/promises'
+import path from 'node:path'
+import { readText } from '#cli/files/read.ts'
+import { NO_PLACE } from '#shared/policy/document/places.ts'
+import type { PolicyFault } from '#shared/policy/types.ts'
+
+/** The files of a policy folder that are read. Case counts, as it does for kubectl. */
+export const POLICY_NAME = /\.(ya?ml|json)$/
+
+/** Copies by editors, merge tools and `sed -i -e` on macOS, templates, and files that were switched off on purpose. */
+const SET_ASIDE =
+  /[~#]$|\.ya?ml-e$|\.(bak|backup|bk|old|orig|rej|save|sw[a-p]|tmp|disabled|off|example|sample|dist|in|j2|tmpl|tpl|template|gotmpl|patch|diff)[\d._-]*$/i
+
+/** Names that were meant to end in `.yaml`: capitals, a blank, or the ending that an editor adds. */
+const MEANT_AS_YAML = /\.ya?ml(\.(txt|text|rtf|docx?|odt))?[\s.]*$/i
+
+/** Pages, scripts and logs, which may well quote a policy. */
+const QUOTING = /\.(md|mdx|markdown|rst|adoc|html?|sh|[cm]?[jt]s|map|log|py|go|tf)$/i
+
+const IN_TOOL_FOLDER = /(^|[\\/])(\.git|node_modules)[\\/]/
+
+const POLICY_KIND =
+  /\bkind["']?\s*:\s*["']?((Namespaced)?ImageValidatingPolicy|PolicyException)(List)?\b/
+
+/**
+ * A warning for each of these unread files that seems to be meant as a policy. They stay unread: a
+ * forgotten copy would break the build, or bring an exception back.
+ */
+export async function leftOutNotes(files: readonly string[]): Promise<PolicyFault[]> {
+  const notes: PolicyFault[] = []
+  for (const file of files) {
+    const note = await leftOutNote(file)
+    if (note !== undefined) notes.push(note)
+  }
+  return notes
+}
+
+/** True for a name that says why the file is not read as a policy. */
+export function isNoPolicyByName(name: string): boolean {
+  return SET_ASIDE.test(name) || QUOTING.test(name)
+}
+
+async function leftOutNote(file: string): Promise<PolicyFault | undefined> {
+  const name = path.basename(file)
+  if (isNoPolicyByName(name) || IN_TOOL_FOLDER.test(file)) return undefined
+  // Reading a FIFO would block until something writes to it.
+  if (!(await stat(file).catch(() => undefined))?.isFile()) return undefined
+  if (!MEANT_AS_YAML.test(name) && !(await holdsPolicy(file))) return undefined
+  const stem = name.replace(/(\.(ya?ml|json)\b.*|\.[a-z]{1,5})$/i, '')
+  const fix = /\.(rtf|docx?|odt)$/i.test(name) ? 'save it as plain text in' : 'rename it to'
+  return fileNote(
+    file,
+    `is left out, so nothing in it is deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix} ${stem}.yaml`,
+  )
+}
+
+/** A warning about a file as a whole. */
+export function fileNote(file: string, message: string): PolicyFault {
+  return { code: 'POLICY_NOTE', file, ...NO_PLACE, path: '', message }
+}
+
+async function holdsPolicy(file: string): Promise<boolean> {
+  // What is not text, or is too large for a policy, holds none.
+  const read = await readText(file, 'POLICY_INVALID').catch(() => undefined)
+  return POLICY_KIND.test(read?.text ?? '')
+}

@@ -1,0 +1,93 @@
+import { readdir, stat } from 'node:fs/promises'
+import path from 'node:path'
+import { countedFaults } from '#cli/files/faults.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { readText, type TextFile, unreadable } from '#cli/files/read.ts'
+import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import type { LoadedPolicies, PolicyFault } from '#shared/policy/types.ts'
+import { fileNote, leftOutNotes, POLICY_NAME } from './left-out.ts'
+
+/** The files that were read, and a warning for each file that brings less than it seems to. */
+export interface PolicyFolder {
+  files: TextFile[]
+  notes: PolicyFault[]
+}
+
+/** Shows the user a warning about a file of the policy folder. */
+export type TellNote = (note: PolicyFault) => void
+
+/** The files of `readPolicyFolder`. Its warnings come first, since they may explain a fault. */
+export async function readPolicyFiles(where: string, tell: TellNote): Promise<TextFile[]> {
+  const { files, notes } = await readPolicyFolder(where)
+  for (const note of notes) tell(note)
+  return files
+}
+
+/** Reads one file, or all `.yaml`, `.yml` and `.json` files below a folder, sorted by name. */
+export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
+  try {
+    if ((await stat(where)).isFile())
+      return withNotes([await readText(where, 'POLICY_INVALID')], [])
+    const names = (await readdir(where, { recursive: true })).sort()
+    const wanted = names.filter((name) => POLICY_NAME.test(name))
+    const others = names.filter((name) => !POLICY_NAME.test(name))
+    const leftOut = await leftOutNotes(others.map((name) => path.join(where, name)))
+    return withNotes(await readAll(where, wanted), leftOut)
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) throw thrown
+    throw unreadable(where, 'POLICY_INVALID', thrown)
+  }
+}
+
+/** A failed export or an unsaved editor leaves an empty file where a policy is expected. */
+function withNotes(files: TextFile[], leftOut: readonly PolicyFault[]): PolicyFolder {
+  const empty = files.filter(({ text }) => text.trim() === '')
+  const notes = empty.map(({ file }) => fileNote(file, 'is empty: it holds no policy'))
+  return { files, notes: [...leftOut, ...notes] }
+}
+
+/** Reads the named files of a folder. Throws `POLICY_INVALID` listing all that are unreadable. */
+async function readAll(folder: string, names: readonly string[]): Promise<TextFile[]> {
+  const faults: Fault[] = []
+  const files: TextFile[] = []
+  for (const name of names) {
+    const file = path.join(folder, name)
+    try {
+      const found = await stat(file)
+      // Reading a FIFO would block until something writes to it.
+      if (!found.isFile() && !found.isDirectory()) throw new Error('is no file')
+      files.push(await readText(file, 'POLICY_INVALID'))
+    } catch (thrown) {
+      // Unwrap our own error, whose message would repeat the path.
+      const cause = thrown instanceof AdmissionError ? (thrown.cause ?? thrown) : thrown
+      faults.push({ path: file, message: fileReason(cause) })
+    }
+  }
+  if (faults.length === 0) return files
+  throw new AdmissionError('POLICY_INVALID', `${folder}: ${countedFaults(faults)}`, { faults })
+}
+
+/**
+ * Loads the policies of a folder or file, with their warnings. Loading is all or nothing: throws
+ * `POLICY_INVALID` with the `file:line:column` and path of every fault.
+ */
+export async function loadPolicyFolder(
+  where: string,
+  options: LoadOptions,
+  tell: TellNote,
+): Promise<LoadedPolicies> {
+  const files = await readPolicyFiles(where, tell)
+  const named = files.map(({ file, text }) => ({ name: file, text }))
+  const loaded = await loadPolicies(named, options)
+  if (loaded.faults.length === 0) return loaded
+  const faults = loaded.faults.map(toFault)
+  throw new AdmissionError('POLICY_INVALID', `${where}: ${countedFaults(faults)}`, { faults })
+}
+
+/** Converts a policy fault to a Fault whose path is `file:line:column`. */
+export function toFault({ file, line, column, path: where, message }: PolicyFault): Fault {
+  const place = line > 0 ? `${file}:${line}:${column}` : file
+  return { path: place, message: where === '' ? message : `${where}: ${message}` }
+}

@@ -1,0 +1,78 @@
+import { resolveFrom } from '#cli/files/resolve.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { parseConfig } from './parse.ts'
+import { knownRegistries } from './registry-logins.ts'
+import { loadTrust, type TrustStore } from './trust/store.ts'
+
+/** What a config says about policies: where they are, and how they are read. */
+export interface PolicySettings {
+  /** The policy folder, resolved against the config's folder. */
+  policies: string
+  options: LoadOptions
+}
+
+/** The options for loading policies under this config and its trusted roots. */
+export function policyOptionsOf(config: Config, trust: TrustStore, now: number): LoadOptions {
+  const { region, endpoints, vault } = config.kms
+  return {
+    ...(region !== undefined && { kmsRegion: region }),
+    kmsEndpoints: endpoints,
+    ...(vault !== undefined && { kmsVault: vault }),
+    registries: knownRegistries(config.registries),
+    ...trust.options,
+    ...(config.revocation !== undefined && { notaryRevocation: config.revocation.mode }),
+    ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
+    ignoreOtherKinds: config.ignoreOtherKinds ?? false,
+    httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
+    isForImageReviews: (key) =>
+      config.clusters.some(
+        (cluster) =>
+          cluster.imageReview && (reviewedCluster(cluster).policies?.includes(key) ?? true),
+      ),
+    now,
+  }
+}
+
+/** The only config sections that loading policies depends on. */
+const SECTIONS = [
+  'policies',
+  'ignoreOtherKinds',
+  'exceptions',
+  'kms',
+  'registries',
+  'trust',
+  'revocation',
+  'http',
+] as const
+
+/** Placeholders for the other required sections. */
+export const STAND_IN = {
+  endpoint: 'https://endpoint.invalid',
+  outcomes: { key: { secrets: [{ id: 'none', env: 'NONE' }] } },
+  clusters: [{ name: 'none', tokens: ['0'.repeat(64)] }],
+}
+
+/**
+ * Extracts the policy settings from an invalid config, so that config and policy faults can be
+ * reported together. Undefined if those settings are invalid, which would cause spurious faults.
+ */
+export async function settingsBesideFaults(
+  document: unknown,
+  folder: string,
+  now: number,
+): Promise<PolicySettings | undefined> {
+  if (typeof document !== 'object' || document === null) return undefined
+  const own = Object.entries(document).filter(([key]) => SECTIONS.some((name) => name === key))
+  try {
+    const config = parseConfig({ ...STAND_IN, ...Object.fromEntries(own) })
+    const trust = await loadTrust(config.trust ?? [], folder, now)
+    const policies = resolveFrom(folder, config.policies)
+    return { policies, options: policyOptionsOf(config, trust, now) }
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return undefined
+    throw thrown
+  }
+}

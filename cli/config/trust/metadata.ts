@@ -1,0 +1,60 @@
+import path from 'node:path'
+import { readBytesIfThere } from '#cli/files/read.ts'
+import { decodeJson } from '#shared/json.ts'
+import { TRUST_STALE_DAYS } from '#shared/limits/signature.ts'
+import { dig } from '#shared/signature/untrusted.ts'
+import { dayOf } from './authorities.ts'
+
+/** TUF's top-level roles, in the order a client reads them. */
+export const ROLES = ['root', 'timestamp', 'snapshot', 'targets'] as const
+export type Role = (typeof ROLES)[number]
+
+/** The version and expiry of one role's metadata. */
+export interface RoleState {
+  version: number
+  /** RFC 3339. */
+  expires: string
+}
+
+/** What is known of a repository's metadata. */
+export type RepositoryState = Partial<Record<Role, RoleState>>
+
+const DAY_MS = 86_400_000
+
+/**
+ * The folder for a trusted root's TUF metadata: `trusted_root.tuf` beside `trusted_root.json`. It
+ * protects later refreshes against rollback and is not a source of trust.
+ */
+export const metadataFolder = (trustedRoot: string) => `${trustedRoot.replace(/\.json$/, '')}.tuf`
+
+/** Reads the state of each role from a folder, skipping missing and malformed files. */
+export async function readState(folder: string): Promise<RepositoryState> {
+  const state: RepositoryState = {}
+  for (const role of ROLES) {
+    const bytes = await readBytesIfThere(path.join(folder, `${role}.json`))
+    const read = bytes && stateOf(bytes, role)
+    if (read) state[role] = read
+  }
+  return state
+}
+
+/** The version and expiry of a role's metadata, unverified. Undefined if it is malformed. */
+export function stateOf(metadata: Uint8Array, role: Role): RoleState | undefined {
+  try {
+    const signed = dig(decodeJson(metadata), 'signed')
+    const [version, expires] = [dig(signed, 'version'), dig(signed, 'expires')]
+    if (dig(signed, '_type') !== role) return undefined
+    if (typeof version !== 'number' || typeof expires !== 'string') return undefined
+    return Number.isNaN(Date.parse(expires)) ? undefined : { version, expires }
+  } catch {
+    // Not JSON, so not metadata.
+    return undefined
+  }
+}
+
+/** A message if the expiry of the metadata shows that a refresh is overdue. */
+export function staleness({ timestamp, root }: RepositoryState, now: number): string | undefined {
+  const end = Date.parse((timestamp ?? root)?.expires ?? '')
+  if (!(end + (timestamp ? TRUST_STALE_DAYS * DAY_MS : 0) < now)) return undefined
+  return `the metadata it came with ended on ${dayOf(end)}`
+}

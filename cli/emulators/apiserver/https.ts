@@ -1,0 +1,129 @@
+import type { IncomingMessage } from 'node:http'
+import https from 'node:https'
+import { isIP } from 'node:net'
+import { pipeline } from 'node:stream'
+import { checkServerIdentity } from 'node:tls'
+import { createGunzip } from 'node:zlib'
+import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
+import { transportText } from './transport-text.ts'
+
+/** As much of a call as goes over the wire. */
+type WireCall = Pick<HookCall, 'url' | 'caBundle' | 'review' | 'timeoutMs'>
+
+export interface HttpsAnswererOptions {
+  /**
+   * Where to connect instead of a URL's host, such as a port-forward to a Service. The certificate
+   * must still be valid for the URL's host name.
+   */
+  connectTo?: (url: URL) => { host: string; port: number } | undefined
+}
+
+export interface HttpsAnswerer {
+  /** One HTTP exchange, without redirects or retries. Never throws. */
+  answer(call: WireCall): Promise<HookReply>
+  close(): void
+}
+
+const BY = 'HTTPS'
+
+/** Calls webhooks over the network and keeps connections alive, as the API server does. */
+export function httpsAnswerer({ connectTo }: HttpsAnswererOptions = {}): HttpsAnswerer {
+  // A certificate is checked once per connection, so only calls that trust alike may share one.
+  const agents = new Map<string, https.Agent>()
+  const route = (url: URL, caBundle: string): https.RequestOptions => {
+    const key = `${url.hostname} ${caBundle}`
+    const agent = agents.get(key) ?? agentFor(unbracketed(url.hostname), caBundle)
+    agents.set(key, agent)
+    const address = connectTo?.(url)
+    return { agent, ...(address && { hostname: unbracketed(address.host), port: address.port }) }
+  }
+  return {
+    answer: async (call) => {
+      const started = performance.now()
+      const signal = AbortSignal.timeout(Math.max(0, Math.ceil(call.timeoutMs)))
+      try {
+        const url = new URL(call.url)
+        const response = await exchange(url, call, { ...route(url, call.caBundle), signal })
+        return { by: BY, type: 'response', ...response, ms: performance.now() - started }
+      } catch (thrown) {
+        if (signal.aborted) return { by: BY, type: 'timeout' }
+        const message = transportText(thrown)
+        return { by: BY, type: 'failure', message, ms: performance.now() - started }
+      }
+    },
+    close: () => {
+      for (const agent of agents.values()) agent.destroy()
+    },
+  }
+}
+
+function unbracketed(host: string): string {
+  return host.replace(/^\[(.*)\]$/, '$1')
+}
+
+function agentFor(hostname: string, caBundle: string): https.Agent {
+  const ca = Buffer.from(caBundle, 'base64').toString()
+  if (caBundle !== '' && !ca.includes('-----BEGIN CERTIFICATE-----')) {
+    throw new Error('unable to load root certificates: unable to parse bytes as PEM block')
+  }
+  return new https.Agent({
+    keepAlive: true,
+    // Whatever NODE_TLS_REJECT_UNAUTHORIZED says: the API server has no such switch.
+    rejectUnauthorized: true,
+    ...(caBundle !== '' && { ca }),
+    servername: isIP(hostname) ? '' : hostname,
+    // Unlike Node, Go never falls back on the Common Name.
+    checkServerIdentity: (_, cert) =>
+      checkServerIdentity(hostname, { ...cert, subject: { ...cert.subject, CN: '' } }),
+  })
+}
+
+async function exchange(url: URL, { review }: WireCall, options: https.RequestOptions) {
+  const headers = {
+    host: url.host,
+    accept: 'application/json, */*',
+    'accept-encoding': 'gzip',
+    'user-agent': 'kube-apiserver-admission',
+    ...(review && { 'content-type': 'application/json' }),
+  }
+  const request = https.request(url, {
+    ...options,
+    method: review ? 'POST' : 'GET',
+    headers,
+    maxHeaderSize: MAX_WEBHOOK_HEADER_BYTES,
+  })
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request.on('response', resolve).on('error', reject)
+    // After a 101 that nobody asked for, Node closes the request without an error.
+    request.on('close', () => reject(new Error('EOF')))
+    request.end(review && stringifyJson(review))
+  })
+  const received = Object.entries(response.headersDistinct)
+  return {
+    status: response.statusCode ?? 0,
+    headers: Object.fromEntries(received.map(([name, values]) => [name, values?.[0] ?? ''])),
+    body: await boundedBody(inflated(response)),
+  }
+}
+
+/** Go's client undoes gzip, and no other encoding. */
+function inflated(response: IncomingMessage): AsyncIterable<Buffer> {
+  if (response.headers['content-encoding']?.toLowerCase() !== 'gzip') return response
+  // Errors reach whoever reads the result.
+  return pipeline(response, createGunzip(), () => undefined)
+}
+
+async function boundedBody(response: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response) {
+    bytes += chunk.length
+    if (bytes > MAX_WEBHOOK_REPLY_BYTES) {
+      throw new Error(`the response is longer than ${MAX_WEBHOOK_REPLY_BYTES} bytes`)
+    }
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks).toString('utf8')
+}

@@ -1,0 +1,243 @@
+import type { HookReply } from '#shared/apiserver/answerer.ts'
+import {
+  type AdmissionPlugin,
+  type ChainContext,
+  forbiddenRequest,
+  type RequestAttributes,
+} from '#shared/apiserver/context.ts'
+import { listAt, objectAt, stringAt } from '#shared/apiserver/fields.ts'
+import { resourceText, StatusError } from '#shared/apiserver/status.ts'
+import { httpErrorText } from '#shared/apiserver/webhooks/http.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import {
+  getOwn,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  parseJson,
+  stringifyJson,
+} from '#shared/json.ts'
+import type { HttpsAnswerer } from './https.ts'
+import { type MeterReading, metered } from './meter.ts'
+
+/** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
+export interface ReviewPluginOptions {
+  /** `server` of the kubeconfig: called as it is. */
+  url: string
+  /** PEM. */
+  ca: string
+  /** Seconds; 0 selects the default, -1 disables caching. */
+  allowTTL?: number
+  denyTTL?: number
+  /** Milliseconds before the first retry, growing by a factor of 1.5; 0 selects the default. */
+  retryBackoff?: number
+  /** Whether Pods are admitted where the backend does not answer. */
+  defaultAllow?: boolean
+  /** Epoch milliseconds. */
+  now: () => number
+  /** Waits between tries; the platform's timer when absent. */
+  wait?: (ms: number) => Promise<void>
+  /** Counters to read around every call. */
+  meter?: (() => MeterReading) | undefined
+}
+
+/** One image review, sent to the backend or answered from the cache. */
+export interface ReviewPluginCall {
+  /** As it went over the wire. */
+  spec: JsonObject
+  /** The received or cached status; undefined if the call failed. */
+  status?: ReviewStatus
+  /** The API server's error message for a failed call; `code` is its HTTP status, if any. */
+  failure?: string
+  code?: number
+  cached: boolean
+  tries: number
+  ms: number
+  used: MeterReading
+}
+
+export interface ReviewStatus {
+  allowed: boolean
+  reason: string
+  auditAnnotations: Readonly<Record<string, string>>
+}
+
+const AUDIT_PREFIX = 'imagepolicywebhook.image-policy.k8s.io/'
+const ANNOTATION = '.image-policy.k8s.io/'
+/** The API server's defaults: TTLs in seconds, backoff in milliseconds. */
+const ALLOW_TTL = 300
+const DENY_TTL = 30
+const RETRY_BACKOFF = 500
+const TRIES = 5
+const BACKOFF_FACTOR = 1.5
+/** Timeout per attempt, milliseconds. */
+const TRY_TIMEOUT_MS = 30_000
+/** Capacity of the response cache. */
+const CACHE_ENTRIES = 1024
+const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 500, 504])
+
+/**
+ * Emulates ImagePolicyWebhook. The plugins that the result makes share one response cache, and each
+ * tells its listener what it asked.
+ */
+export function createReviewPlugin(options: ReviewPluginOptions, network: HttpsAnswerer) {
+  const cache = new Map<string, { status: ReviewStatus; until: number }>()
+  return (onCall: (call: ReviewPluginCall) => void): AdmissionPlugin => ({
+    name: 'ImagePolicyWebhook',
+    async validate(request, context) {
+      const containers = containersOf(request)
+      if (containers === undefined) return
+      const call = await ask(specOf(request, containers), network, cache, options)
+      onCall(call)
+      if (call.status) enforce(call.status, request, context)
+      else if (options.defaultAllow) context.annotate(`${AUDIT_PREFIX}failed-open`, 'true')
+      else throw unanswered(call, request)
+    },
+  })
+}
+
+/** Containers, then init containers; ephemeral ones on their own subresource. Undefined for everything else. */
+function containersOf({ resource: { gvr, subresource }, operation, object }: RequestAttributes) {
+  if (operation !== 'CREATE' && operation !== 'UPDATE') return undefined
+  if (resourceText(gvr) !== 'pods') return undefined
+  const listed = (name: string) => listAt(object, 'spec', name)
+  if (subresource === '') return [...listed('containers'), ...listed('initContainers')]
+  return subresource === 'ephemeralcontainers' ? listed('ephemeralContainers') : undefined
+}
+
+/** Members in the order of the Go structs, empty ones left out; maps are written in the order of their keys. */
+function specOf({ object, namespace }: RequestAttributes, containers: readonly JsonValue[]) {
+  const images = containers.map((container) => ({ image: stringAt(container, 'image') }))
+  const sent = Object.entries(objectAt(object, 'metadata', 'annotations'))
+    .filter(([key]) => key.includes(ANNOTATION))
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+  const spec: JsonObject = {}
+  if (images.length > 0) spec.containers = images
+  if (sent.length > 0) spec.annotations = Object.fromEntries(sent)
+  if (namespace) spec.namespace = namespace
+  return spec
+}
+
+async function ask(
+  spec: JsonObject,
+  network: HttpsAnswerer,
+  cache: Map<string, { status: ReviewStatus; until: number }>,
+  options: ReviewPluginOptions,
+): Promise<ReviewPluginCall> {
+  const key = stringifyJson(spec)
+  const known = cache.get(key)
+  const call = { spec, tries: 0, ms: 0, used: {} }
+  if (known !== undefined && known.until > options.now()) {
+    cache.delete(key)
+    cache.set(key, known)
+    return { ...call, status: known.status, cached: true }
+  }
+  const [{ reply, tries }, used] = await metered(options.meter, () =>
+    postWithRetries(spec, network, options),
+  )
+  const asked = {
+    ...call,
+    cached: false,
+    tries,
+    ms: 'ms' in reply ? reply.ms : TRY_TIMEOUT_MS,
+    used,
+  }
+  if (reply.type !== 'response') {
+    const cause = reply.type === 'failure' ? reply.message : 'context deadline exceeded'
+    return { ...asked, failure: `Post "${options.url}": ${cause}` }
+  }
+  if (reply.status > 206) return { ...asked, failure: httpErrorText(reply), code: reply.status }
+  try {
+    const status = readAnswer(reply.body)
+    cacheStatus(cache, key, status, options)
+    return { ...asked, status }
+  } catch (thrown) {
+    return { ...asked, failure: toAdmissionError(thrown, 'reading the answer').message }
+  }
+}
+
+/** Caches a status, evicting the least recently used entry when full. */
+function cacheStatus(
+  cache: Map<string, { status: ReviewStatus; until: number }>,
+  key: string,
+  status: ReviewStatus,
+  { allowTTL, denyTTL, now }: ReviewPluginOptions,
+): void {
+  const seconds = status.allowed ? allowTTL || ALLOW_TTL : denyTTL || DENY_TTL
+  cache.delete(key)
+  cache.set(key, { status, until: now() + Math.max(seconds, 0) * 1000 })
+  const [oldest] = cache.keys()
+  if (cache.size > CACHE_ENTRIES && oldest !== undefined) cache.delete(oldest)
+}
+
+/** Posts the review in up to five attempts, retrying on a reset connection or retryable status. */
+async function postWithRetries(
+  spec: JsonObject,
+  network: HttpsAnswerer,
+  options: ReviewPluginOptions,
+) {
+  const review = {
+    kind: 'ImageReview',
+    apiVersion: 'imagepolicy.k8s.io/v1alpha1',
+    metadata: {},
+    spec,
+    status: { allowed: false },
+  }
+  const call = { url: options.url, caBundle: btoa(options.ca), review, timeoutMs: TRY_TIMEOUT_MS }
+  const { wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = options
+  let pause = options.retryBackoff || RETRY_BACKOFF
+  for (let tries = 1; ; tries++) {
+    const reply = await network.answer(call)
+    if (!isRetryable(reply) || tries === TRIES) return { reply, tries }
+    await wait(pause)
+    pause *= BACKOFF_FACTOR
+  }
+}
+
+function isRetryable(reply: HookReply): boolean {
+  if (reply.type === 'response') return RETRY_STATUSES.has(reply.status)
+  return reply.type === 'failure' && reply.message.endsWith('EOF')
+}
+
+/** Parses a response. `kind` and `apiVersion` must match if present; a missing status denies. */
+function readAnswer(body: string): ReviewStatus {
+  const answer = parseJson(body)
+  if (!isJsonObject(answer)) throw new TypeError('the answer is no object')
+  const wanted = { kind: 'ImageReview', apiVersion: 'imagepolicy.k8s.io/v1alpha1' }
+  for (const [name, expected] of Object.entries(wanted)) {
+    const found = getOwn(answer, name) ?? expected
+    if (found !== expected) throw new TypeError(`${name} is ${JSON.stringify(found)}`)
+  }
+  const given = getOwn(answer, 'status')
+  const status = isJsonObject(given) ? given : {}
+  const reason = getOwn(status, 'reason')
+  const annotations = getOwn(status, 'auditAnnotations')
+  return {
+    allowed: getOwn(status, 'allowed') === true,
+    reason: typeof reason === 'string' ? reason : '',
+    auditAnnotations: Object.fromEntries(
+      Object.entries(isJsonObject(annotations) ? annotations : {}).filter(
+        (entry): entry is [string, string] => typeof entry[1] === 'string',
+      ),
+    ),
+  }
+}
+
+function enforce(status: ReviewStatus, request: RequestAttributes, context: ChainContext): void {
+  for (const [key, value] of Object.entries(status.auditAnnotations)) {
+    context.annotate(AUDIT_PREFIX + key, value)
+  }
+  if (!status.allowed) throw forbiddenRequest(request, denialText(status.reason))
+}
+
+function unanswered({ failure = 'no answer', code }: ReviewPluginCall, request: RequestAttributes) {
+  // The API server does not wrap an error that is already Forbidden.
+  if (code === 403) return new StatusError({ code, reason: 'Forbidden', message: failure })
+  return forbiddenRequest(request, code ? `Error contacting webhook: ${code}` : failure)
+}
+
+function denialText(reason: string): string {
+  return reason === ''
+    ? 'one or more images rejected by webhook backend'
+    : `image policy webhook backend denied one or more images: ${reason}`
+}

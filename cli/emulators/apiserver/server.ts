@@ -1,0 +1,115 @@
+import type { Answerer, HookReply } from '#shared/apiserver/answerer.ts'
+import type { AdmissionPlugin } from '#shared/apiserver/context.ts'
+import { loadChain } from '#shared/apiserver/server/load.ts'
+import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { callsOf, type WebhookCall } from './calls.ts'
+import { type CalledWebhook, catchAll } from './configuration.ts'
+import { httpsAnswerer } from './https.ts'
+import {
+  createReviewPlugin,
+  type ReviewPluginCall,
+  type ReviewPluginOptions,
+} from './image-review.ts'
+import { type MeterReading, metered } from './meter.ts'
+import { type OtherWebhook, replyOf } from './other-webhook.ts'
+import { type Submission, toChainRequest } from './submission.ts'
+
+/** The final outcome of one submission. */
+export interface Admission {
+  allowed: boolean
+  /** HTTP status of a refusal; 0 when allowed. */
+  code: number
+  /** What `kubectl` prints after `Error from server:`; empty when allowed. */
+  message: string
+  /** The object as it is stored, or as it was when it was refused. */
+  object: JsonObject | null
+  calls: readonly WebhookCall[]
+  /** The ImageReview of this submission, if ImagePolicyWebhook is on and there was one. */
+  imageReviews: readonly ReviewPluginCall[]
+  warnings: readonly string[]
+  /** Keyed as in the audit log: `<webhook name>/<key>`, plus the API server's own keys. */
+  auditAnnotations: Readonly<Record<string, string>>
+  ms: number
+}
+
+export interface ApiServerOptions {
+  /** PEM; the `caBundle` of both webhooks. */
+  ca: string
+  /** Absent when the mutating webhook is not configured or does not match. */
+  mutating?: CalledWebhook | undefined
+  validating?: CalledWebhook | undefined
+  /** ImagePolicyWebhook; off when absent. */
+  reviewPlugin?: Omit<ReviewPluginOptions, 'ca' | 'now' | 'meter'> | undefined
+  /** Epoch milliseconds, for `creationTimestamp`. */
+  now: () => number
+  /** Counters to read around every call, such as the requests a registry has received. */
+  meter?: () => MeterReading
+  /** What else the cluster holds, such as CustomResourceDefinitions. */
+  objects?: readonly JsonObject[]
+}
+
+export interface ApiServer {
+  /**
+   * Takes one submission through the chain, with `later` after the mutating webhook. Never throws
+   * for anything a webhook does.
+   */
+  admit(submission: Submission, options?: { later?: readonly OtherWebhook[] }): Promise<Admission>
+  close(): void
+}
+
+/** The admission chain with webhooks that it calls over HTTPS, for every request. It stores nothing. */
+export function createApiServer(options: ApiServerOptions): ApiServer {
+  const { ca, now, meter, reviewPlugin } = options
+  const network = httpsAnswerer()
+  // Created once, so that its cache is shared by all submissions.
+  const plugin = reviewPlugin && createReviewPlugin({ ...reviewPlugin, ca, now, meter }, network)
+  return {
+    async admit(submission, { later = [] } = {}) {
+      const others = new Map(later.map((change, at) => [`later-${at}.example.com`, change]))
+      const imageReviews: ReviewPluginCall[] = []
+      const plugins = plugin ? [plugin((call) => imageReviews.push(call))] : []
+      const chain = await chainOf(clusterObjects(options, [...others.keys()]), plugins)
+      const readings = new Map<HookReply, MeterReading>()
+      const answer: Answerer = async (call) => {
+        const other = others.get(call.webhook)
+        if (other) return replyOf(other, call)
+        const [reply, used] = await metered(meter, () => network.answer(call))
+        readings.set(reply, used)
+        return reply
+      }
+      const started = performance.now()
+      const request = toChainRequest(submission, chain.cluster.catalog)
+      const result = await chain.admit(request, { answer, startedAt: now(), random: Math.random })
+      const calls = callsOf(result.steps, readings)
+      return { ...verdictOf(result), calls, imageReviews, ms: performance.now() - started }
+    },
+    close: network.close,
+  }
+}
+
+/** The chain of a cluster that is written in code, where a fault is a `TypeError`. */
+export async function chainOf(
+  objects: readonly JsonObject[],
+  plugins: readonly AdmissionPlugin[] = [],
+): Promise<AdmissionChain> {
+  const loaded = await loadChain({ objects: objects.map((object) => ({ object })), plugins })
+  if (loaded.ok) return loaded.chain
+  throw new TypeError(loaded.faults.map(({ message }) => message).join('\n'))
+}
+
+function clusterObjects(options: ApiServerOptions, later: readonly string[]): JsonObject[] {
+  const { ca, mutating, validating, objects = [] } = options
+  const others = later.map((name) => ({ name, url: `https://${name}` }))
+  return [
+    catchAll('mutate', mutating ? [mutating, ...others] : others, ca),
+    catchAll('validate', validating ? [validating] : [], ca),
+    ...objects,
+  ]
+}
+
+function verdictOf({ verdict, status, object, warnings, auditAnnotations }: ChainResult) {
+  const allowed = verdict === 'admitted'
+  const code = allowed ? 0 : status.code
+  return { allowed, code, message: status.message, object, warnings, auditAnnotations }
+}

@@ -1,0 +1,64 @@
+import type { Answerer } from '#shared/apiserver/answerer.ts'
+import {
+  type ScriptedAnswer,
+  scriptedAnswerer,
+  scriptedReply,
+} from '#shared/apiserver/answers/scripted.ts'
+import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import { readAnswers } from '#shared/apiserver/input/answers.ts'
+import type { InputObject } from '#shared/apiserver/source.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { isRecord, record, refuse } from './arguments.ts'
+import { jsonValue, plainJson } from './json.ts'
+
+export const unanswered: Answerer = async () => ({
+  by: 'nobody',
+  type: 'unknown',
+  reason: 'no webhook is called over the network; give its answer in the option answers',
+})
+
+/** The option `answers`, by webhook name. */
+export function answerers(value: unknown, name: string): Map<string, Answerer> {
+  const given = Object.entries(record(value, name))
+  return new Map(given.map(([hook, answer]) => [hook, answererOf(answer, `${name}["${hook}"]`)]))
+}
+
+function answererOf(answer: unknown, name: string): Answerer {
+  if (typeof answer !== 'function') return scriptedAnswerer({ '*': scriptOf(answer, name) })
+  // What the function throws ends the simulation. As a failed call, `Ignore` would forgive a bug.
+  return async (call) => {
+    if (call.review === undefined)
+      return { by: 'nobody', type: 'unknown', reason: 'a redirect led to a GET without a review' }
+    const returned = returnedAnswer(await answer(plainJson(call.review)), `the result of ${name}`)
+    return { ...scriptedReply(returned, call), by: 'function' }
+  }
+}
+
+function returnedAnswer(value: unknown, name: string): ScriptedAnswer {
+  // A whole review is sent as it is, so that the chain checks it as an API server would.
+  if (isRecord(value) && ('response' in value || 'kind' in value))
+    return { http: { body: jsonValue(value, name) } }
+  const [answer] = isRecord(value) || typeof value === 'string' ? scriptOf(value, name) : []
+  return answer ?? refuse(name, 'an answer or an AdmissionReview', value)
+}
+
+function scriptOf(value: unknown, name: string): ScriptedAnswer[] {
+  // Dropped like other undefined members, it would leave an answer that allows.
+  for (const each of [value].flat())
+    if (isRecord(each) && 'allowed' in each && each.allowed === undefined)
+      refuse(`${name}.allowed`, 'true or false', undefined)
+  const { scripts, faults } = readAnswers(name, stringifyJson({ script: jsonValue(value, name) }))
+  if (faults[0] !== undefined) throw new TypeError(`${name}: ${faults[0].message}`)
+  return scripts.script ?? []
+}
+
+/** Throws a TypeError for a name that no webhook has, which `*` would otherwise cover up. */
+export function checkWebhookNames(names: Iterable<string>, objects: readonly InputObject[]): void {
+  const webhooks = objects.flatMap(({ object }) => objectsAt(object, 'webhooks'))
+  const known = new Set(['*', ...webhooks.map((webhook) => stringAt(webhook, 'name'))])
+  const stray = [...names].find((name) => !known.has(name))
+  if (stray === undefined) return
+  throw new TypeError(
+    `answers: no webhook is named "${stray}": expected one of ${[...known].join(', ')}`,
+  )
+}

@@ -1,0 +1,17 @@
+// Everything exported here is a promise to other programs: see docs/module.md.
+export type { InputFault, InputPlace } from '#shared/apiserver/source.ts'
+export type { ScanFinding, ScannedObject, ScanReport } from '#shared/scan/report.ts'
+export { render } from './render.ts'
+export { fix, scan } from './scan.ts'
+export { simulate } from './simulate.ts'
+export type {
+  FixResult,
+  ManifestInput,
+  ModuleScanOptions as ScanOptions,
+  ModuleSimulateOptions as SimulateOptions,
+  RenderFormat,
+  RenderOptions,
+  SimulationReport,
+  WebhookAnswer,
+  WebhookFunction,
+} from './types.ts'

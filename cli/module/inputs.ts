@@ -1,0 +1,69 @@
+import type { InputFault } from '#shared/apiserver/source.ts'
+import { isJsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import {
+  abortSignal,
+  flag,
+  isRecord,
+  minorVersion,
+  type OptionReaders,
+  refuse,
+  text,
+  texts,
+} from './arguments.ts'
+import { jsonValue } from './json.ts'
+import type { CommonModuleOptions } from './types.ts'
+
+export const COMMON_READERS = {
+  old: inputFiles,
+  user: text,
+  group: texts,
+  namespace: text,
+  kubernetes: minorVersion,
+  complete: flag,
+  controllers: flag,
+  signal: abortSignal,
+} satisfies OptionReaders<CommonModuleOptions>
+
+/** A `ManifestInput` as files. One without a name is named after its argument: `policies[2]`. */
+export function inputFiles(input: unknown, name: string): ScanFile[] {
+  if (!Array.isArray(input)) return [fileOf(input, name)]
+  const names = new Set<string>()
+  return Array.from(input, (item, index) => {
+    const file = fileOf(item, `${name}[${index}]`)
+    // Findings, excerpts and fixes find their file by its name.
+    if (names.has(file.name)) throw new TypeError(`${name}: two files are named "${file.name}"`)
+    names.add(file.name)
+    return file
+  })
+}
+
+/** A helm or kubectl that failed prints nothing, and that must not pass. An empty file may be meant. */
+export function emptyTexts(inputs: Record<string, unknown>): InputFault[] {
+  const faultsOf = (input: unknown, name: string): InputFault[] => {
+    if (Array.isArray(input)) return input.flatMap((item, at) => faultsOf(item, `${name}[${at}]`))
+    return typeof input === 'string' && input.trim() === '' ? [{ message: `${name} is empty` }] : []
+  }
+  return Object.entries(inputs).flatMap(([name, input]) => faultsOf(input, name))
+}
+
+function fileOf(input: unknown, name: string): ScanFile {
+  if (typeof input === 'string') return { name, text: input }
+  if (isRecord(input) && ('kind' in input || 'apiVersion' in input))
+    return { name, text: `${indented(jsonValue(input, name))}\n` }
+  if (!isRecord(input) || !('text' in input))
+    return refuse(name, 'text, {name, text} or an object with apiVersion and kind', input)
+  if (typeof input.text !== 'string') return refuse(`${name}.text`, 'a string', input.text)
+  return { name: text(input.name, `${name}.name`), text: input.text }
+}
+
+/** As `JSON.stringify(value, null, 2)`, which takes no bigint. A line per field makes excerpts useful. */
+function indented(value: JsonValue, outer = '\n'): string {
+  const inner = `${outer}  `
+  const block = (lines: string[]) =>
+    lines.length > 0 ? inner + lines.join(`,${inner}`) + outer : ''
+  if (Array.isArray(value)) return `[${block(value.map((item) => indented(item, inner)))}]`
+  if (!isJsonObject(value)) return stringifyJson(value)
+  const members = Object.entries(value)
+  return `{${block(members.map(([key, each]) => `${JSON.stringify(key)}: ${indented(each, inner)}`))}}`
+}

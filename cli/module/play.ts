@@ -1,0 +1,87 @@
+import type { Answerer } from '#shared/apiserver/answerer.ts'
+import { simulationData } from '#shared/apiserver/display/data.ts'
+import {
+  isImagePolicy,
+  readObjects,
+  resemblesImagePolicy,
+} from '#shared/apiserver/input/objects.ts'
+import type { SimulationInput } from '#shared/apiserver/input/options.ts'
+import { simulate } from '#shared/apiserver/input/simulate.ts'
+import type { InputFault, InputObject } from '#shared/apiserver/source.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import { checkWebhookNames, unanswered } from './answers.ts'
+import { plainJson } from './json.ts'
+import type { SimulationReport } from './types.ts'
+
+type Role = 'manifests' | 'cluster' | 'old'
+
+/** The checked arguments of `simulate`. */
+export interface SimulateArguments extends Record<Role, readonly ScanFile[]> {
+  answers: ReadonlyMap<string, Answerer>
+  settings: Omit<SimulationInput, Role>
+  faults: readonly InputFault[]
+}
+
+export async function play(
+  given: SimulateArguments,
+  checkpoint?: () => Promise<void>,
+): Promise<SimulationReport> {
+  const { answers, settings } = given
+  const { input, imageFiles, faults } = readInputs(given)
+  if (faults.length > 0) return reportOf([], faults)
+
+  const others = answers.get('*') ?? unanswered
+  const images =
+    imageFiles[0] &&
+    (await (await import('./images.ts')).imageWebhooks(imageFiles, settings, others))
+  if (images?.faults.length) return reportOf([], images.faults)
+  const cluster = [...input.cluster, ...(images?.configurations ?? [])]
+  checkWebhookNames(answers.keys(), [...cluster, ...input.old, ...input.manifests])
+
+  // An answer for `*` must not switch the image policies off.
+  const answer: Answerer = async (call) => {
+    await checkpoint?.()
+    return (answers.get(call.webhook) ?? images?.answer ?? others)(call)
+  }
+  const onRequest = () => {
+    images?.startRequest()
+    return checkpoint?.()
+  }
+  const ports = { answer, startedAt: Date.now(), random: Math.random }
+  const played = await simulate({ ...settings, ...input, cluster, onRequest }, ports)
+  return reportOf(played.simulations, played.faults, images?.notes())
+}
+
+function readInputs(given: SimulateArguments) {
+  const read = (role: Role) =>
+    given[role].map((file) => ({ ...file, ...readObjects(file.name, file.text) }))
+  const [manifests, cluster, old] = [read('manifests'), read('cluster'), read('old')]
+  const input = { manifests: served(manifests), cluster: served(cluster), old: served(old) }
+  const files = [...manifests, ...cluster, ...old]
+  const faults = [given, ...files].flatMap((each) => each.faults)
+  if (faults.length === 0 && input.manifests.length === 0)
+    faults.push({ message: 'the manifests hold no object to submit' })
+  for (const { locate } of old.flatMap(({ objects }) => objects.filter(isImagePolicy)))
+    faults.push({ message: 'an image policy belongs in the option with', place: locate?.('kind') })
+  return {
+    input,
+    faults,
+    imageFiles: files.filter(({ objects }) => objects.some(resemblesImagePolicy)),
+  }
+}
+
+/** The objects that an API server knows about. */
+function served(files: readonly { objects: InputObject[] }[]): InputObject[] {
+  return files.flatMap(({ objects }) => objects).filter((each) => !isImagePolicy(each))
+}
+
+function reportOf(
+  simulations: readonly Simulation[],
+  faults: readonly InputFault[],
+  notes: readonly string[] = [],
+): SimulationReport {
+  const data = simulationData(simulations, notes)
+  const verdict = faults.length > 0 && data.verdict === 'admitted' ? 'undecided' : data.verdict
+  return plainJson({ ...data, verdict, faults })
+}

@@ -1,0 +1,102 @@
+import { userNamed } from '#shared/apiserver/input/user.ts'
+import type { ScanInput } from '#shared/scan/input.ts'
+import { scanFiles } from '#shared/scan/judge/scan.ts'
+import type { ScanReport } from '#shared/scan/report.ts'
+import { abortable } from './abort.ts'
+import {
+  type CheckedOptions,
+  flag,
+  type OptionReaders,
+  oneOf,
+  readOptions,
+  text,
+  texts,
+} from './arguments.ts'
+import { COMMON_READERS, emptyTexts, inputFiles } from './inputs.ts'
+import { plainJson } from './json.ts'
+import type { FixResult, ManifestInput, ModuleScanOptions } from './types.ts'
+
+const READERS = {
+  ...COMMON_READERS,
+  policies: inputFiles,
+  library: inputFiles,
+  only: texts,
+  skip: texts,
+  skipKind: texts,
+  operation: oneOf(['CREATE', 'UPDATE', 'DELETE']),
+  baseline: (value, name) => ({ name, text: text(value, name) }),
+  strict: flag,
+  failOnWarn: flag,
+} satisfies OptionReaders<ModuleScanOptions>
+
+/**
+ * Judges manifests as `countersign scan` does. They passed only if `exitCode` is 0: text that cannot
+ * be read is among the report's `faults`. Rejects with a TypeError for a wrong argument.
+ */
+export async function scan(
+  manifests: ManifestInput,
+  options: ModuleScanOptions = {},
+): Promise<ScanReport> {
+  const checked = readOptions(options, READERS)
+  const input = scanInput(manifests, checked, options)
+  return abortable(checked.signal, async (progress) =>
+    plainJson(await scanFiles(input, { now: Date.now(), progress })),
+  )
+}
+
+/** The manifests with every fix that is certain, as `countersign scan --fix` would write them. */
+export async function fix(
+  manifests: ManifestInput,
+  options: ModuleScanOptions = {},
+): Promise<FixResult> {
+  const checked = readOptions(options, READERS)
+  const input = scanInput(manifests, checked, options)
+  return abortable(checked.signal, async (progress) => {
+    const { fixFiles } = await import('#shared/scan/fix/files.ts')
+    const ports = { now: Date.now(), progress }
+    const { changes, left, after } = await fixFiles(
+      input,
+      (each) => scanFiles(each, ports),
+      () => true,
+    )
+    const changed = new Map(changes.map(({ name, after, fixed }) => [name, { text: after, fixed }]))
+    const files = input.files.map((file) => ({ ...file, fixed: 0, ...changed.get(file.name) }))
+    return plainJson({ files, left, report: after })
+  })
+}
+
+function scanInput(
+  manifests: ManifestInput,
+  options: CheckedOptions<typeof READERS>,
+  given: ModuleScanOptions,
+): ScanInput {
+  const { policies, only, skip, old, operation, namespace, baseline, user, group } = options
+  if (group?.length && !user) throw new TypeError('group needs user')
+  if (old?.length && operation === 'CREATE') throw new TypeError('a CREATE has no old object')
+  return {
+    files: inputFiles(manifests, 'manifests'),
+    policies,
+    only,
+    skip,
+    old,
+    operation,
+    namespace,
+    baseline,
+    // `render` can make a baseline of any report.
+    isForBaseline: true,
+    libraries: options.library,
+    skipKinds: options.skipKind,
+    user: user === undefined ? undefined : userNamed(user, group),
+    minor: options.kubernetes,
+    isComplete: options.complete,
+    hasControllers: options.controllers,
+    isStrict: options.strict,
+    failsOnWarnings: options.failOnWarn,
+    faults: emptyTexts({
+      manifests,
+      policies: given.policies,
+      library: given.library,
+      old: given.old,
+    }),
+  }
+}

@@ -1,0 +1,92 @@
+import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
+import type { InputFault, InputPlace } from '#shared/apiserver/source.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
+import { card, headlineOf, reportView, worstOf } from '../trace/report.ts'
+import { costOf, valueView } from '../trace/step.ts'
+import { FIELD_LABELS, isField, isPane } from './state.ts'
+
+/** With a `key`, it is the name of a field that is wrong, not its value. */
+export type KeyedFault = InputFault & { key?: string | undefined }
+export type PlaygroundFinding = KeyedFault & { severity: 'error' | 'warning' }
+
+export interface PlaygroundResult {
+  simulations: readonly Simulation[]
+  faults: readonly InputFault[]
+  /** About input that is valid, but may not do what its author expects. */
+  notes: readonly KeyedFault[]
+  /** Fields of a manifest that the API server refused. The verdict has listed them already. */
+  refusedFields?: readonly KeyedFault[]
+}
+
+/** A result as the page shows it. The worker renders it, so large objects never reach the page. */
+export interface PlaygroundOutcome {
+  /** For screen readers and narrow screens. */
+  headline: string
+  html: string
+  findings: readonly PlaygroundFinding[]
+}
+
+export function outcomeOf(result: PlaygroundResult): PlaygroundOutcome {
+  const { simulations, faults, notes, refusedFields = [] } = result
+  const findings = [
+    ...[...faults, ...refusedFields].map((fault) => ({ ...fault, severity: 'error' as const })),
+    ...notes.map((note) => ({ ...note, severity: 'warning' as const })),
+  ].slice(0, MAX_SHOWN_ITEMS)
+  if (faults.length > 0) {
+    const list = listOf('notes', faults, findingView)
+    return { ...withoutVerdict(`${counted(faults.length, 'fault')} in the input`, list), findings }
+  }
+  if (simulations.length === 0) {
+    const advice = html`<p>Paste a manifest into <b>Object</b>, or choose an example.</p>`
+    return { ...withoutVerdict('Nothing to admit yet', advice, 'skipped'), findings }
+  }
+  const remarks = card('Notes', 'about the input', listOf('notes warned', notes, findingView))
+  const page = reportView(simulations, placeButton, html`${remarks}${valuesCard(simulations)}`)
+  return { headline: headlineOf(simulations), html: page.html, findings }
+}
+
+/** The outcome of a run that did not come to an end. */
+export function stopped(reason: string): PlaygroundOutcome {
+  return withoutVerdict('No verdict', html`<p>${reason}</p>`)
+}
+
+function withoutVerdict(headline: string, body?: Markup, tone = 'warned'): PlaygroundOutcome {
+  const view = html`<section class="verdict ${tone}"><h2>${headline}</h2>${body}</section>`
+  return { headline, html: view.html, findings: [] }
+}
+
+/** Every evaluation in one place, so that a value stays in sight while its expression is typed. */
+function valuesCard(simulations: readonly Simulation[]): Markup | undefined {
+  const [shown] = worstOf(simulations).filter(({ result }) => costOf(result.steps) !== undefined)
+  if (shown === undefined) return undefined
+  const rows = shown.result.steps.flatMap((step) =>
+    (step.expressions ?? []).map((trace) => ({ step, trace })),
+  )
+  const list = listOf(
+    'values expressions',
+    rows,
+    ({ step, trace }) => html`<span>
+      ${step.name}${step.round === 1 && ', round 1'}
+      ${trace.place ? placeButton(trace.place, trace.name) : trace.name}
+    </span>
+    ${valueView(trace)}
+    <span class="cost muted">cost ${numberText(trace.cost)}</span>`,
+  )
+  return card(
+    'CEL values',
+    simulations.length > 1 ? shown.title : 'in the order of evaluation',
+    list,
+  )
+}
+
+function findingView({ message, place }: InputFault): Markup {
+  return html`${place && placeButton(place)} <pre>${message}</pre>`
+}
+
+function placeButton({ file, line, column }: InputPlace, text?: string): Markup {
+  if (!isField(file)) return html`${file}`
+  const label = isPane(file) ? `${FIELD_LABELS[file]}, line ${line}` : FIELD_LABELS[file]
+  return html`<button class="place" data-file="${file}" data-line="${line}" data-column="${column}">${text ?? label}</button>`
+}

@@ -1,0 +1,149 @@
+import { objectDiff } from '#shared/apiserver/display/diff.ts'
+import { mostTelling } from '#shared/apiserver/display/focus.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
+import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
+import type { TraceStep } from '#shared/apiserver/trace.ts'
+import type { ChainResult, Simulation } from '#shared/apiserver/types.ts'
+import { MAX_SHOWN_STEPS } from '#shared/limits/pages.ts'
+import { diffView } from './diff.ts'
+import { costOf, durationText, type PlaceView } from './step.ts'
+import { timelineView } from './timeline.ts'
+
+const VERDICTS = { refused: 'Refused', undecided: 'Undecided', admitted: 'Admitted' }
+
+const NO_ROOM = html`<p class="muted">This page is full. Simulate the request alone to see its trace.</p>`
+
+const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
+
+/** What became of each request. Of several, the most telling with the worst verdict is open. */
+export function reportView(
+  simulations: readonly Simulation[],
+  placeView = placeText,
+  remarks?: Markup,
+): Markup {
+  const candidates = worstOf(simulations)
+  const isRefused = candidates[0]?.result.verdict === 'refused'
+  const [worst] = isRefused ? candidates : mostTelling(candidates)
+  if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
+  const verdict = verdictView(headlineOf(simulations), worst, placeView)
+  if (simulations.length === 1) return html`${verdict}${remarks}${sectionsOf(worst, placeView)}`
+  const detailed = detailedOf([worst, ...simulations])
+  const requests = simulations.map((simulation, index) => {
+    const { title, owner, result } = simulation
+    return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>
+      <summary>
+        <b>${title}</b> <span class="badge ${result.verdict}">${result.verdict}</span>
+        ${ownerNote(owner)}
+      </summary>
+      ${simulation !== worst && verdictView(VERDICTS[result.verdict], simulation, placeView)}
+      ${detailed.has(simulation) ? sectionsOf(simulation, placeView) : NO_ROOM}
+    </details>`
+  })
+  return html`${verdict}${remarks}${requests}`
+}
+
+/** The requests whose traces fit on a page, those with the worst verdict first. */
+function detailedOf(simulations: readonly Simulation[]): Set<Simulation> {
+  const detailed = new Set<Simulation>()
+  let room = MAX_SHOWN_STEPS
+  for (const simulation of new Set([...worstOf(simulations), ...simulations])) {
+    if (room <= 0) break
+    detailed.add(simulation)
+    room -= simulation.result.steps.length
+  }
+  return detailed
+}
+
+/** `Refused`, or `1 of 3 requests refused`. */
+export function headlineOf(simulations: readonly Simulation[]): string {
+  const worst = worstOf(simulations)
+  const verdict = worst[0]?.result.verdict
+  if (verdict === undefined) return 'No requests'
+  if (simulations.length === 1) return VERDICTS[verdict]
+  return `${worst.length} of ${simulations.length} requests ${verdict}`
+}
+
+/** The requests that share the worst verdict. */
+export function worstOf(simulations: readonly Simulation[]): Simulation[] {
+  const having = (verdict: string) => simulations.filter(({ result }) => result.verdict === verdict)
+  return (
+    Object.keys(VERDICTS)
+      .map(having)
+      .find(({ length }) => length > 0) ?? []
+  )
+}
+
+function verdictView(
+  headline: string,
+  { title, owner, result }: Simulation,
+  placeView: PlaceView,
+): Markup {
+  const { verdict, status, steps } = result
+  const calls = steps.filter(({ call, outcome }) => call && outcome !== 'unknown')
+  const cost = costOf(steps)
+  const figures = [
+    verdict !== 'undecided' && `HTTP ${status.code} ${status.reason}`,
+    counted(calls.length, 'webhook call'),
+    `${durationText(result.ms)} simulated`,
+    cost && `CEL cost ${cost}`,
+  ]
+  const causeView = ([label, { name, place }]: Cause) =>
+    html`${label} <b>${name}</b> ${place && placeView(place)}`
+  return html`<section class="verdict ${verdict}">
+    <header><h2>${headline}</h2><p>${title}</p>${ownerNote(owner)}</header>
+    ${status.message && html`<pre class="message">${status.message}</pre>`}
+    ${listOf('causes', causesOf(result), causeView)}
+    ${listOf('figures', figures.filter(Boolean), (text) => text)}
+  </section>`
+}
+
+function ownerNote(owner: string | undefined): Markup | false {
+  return owner !== undefined && html`<span class="muted">by a controller, after ${owner}</span>`
+}
+
+type Cause = [label: string, step: TraceStep]
+
+/** The steps that the verdict is owed to. */
+function causesOf({ verdict, steps, refusedAt }: ChainResult): Cause[] {
+  return steps.flatMap((step, index): Cause[] => {
+    if (index === refusedAt) return [['Refused by', step]]
+    if (verdict === 'refused') return []
+    if (step.outcome === 'unknown') return [['Depends on the answer of', step]]
+    return step.outcome === 'ignored' ? [['Ignored the failure of', step]] : []
+  })
+}
+
+function sectionsOf(simulation: Simulation, placeView: PlaceView): Markup {
+  const { result } = simulation
+  const annotations = Object.entries(result.auditAnnotations)
+  const annotationView = ([key, value]: [string, string]) =>
+    html`<p class="caption"><code>${key}</code></p><pre>${value}</pre>`
+  return html`
+    ${card('Warnings', 'as the client gets them', listOf('notes warned', result.warnings, String))}
+    ${card('Timeline', 'open a step for its reasons and changes', timelineView(result, placeView))}
+    ${card('Assumptions', 'where the input is silent', listOf('notes unknown', result.assumptions, String))}
+    ${objectCard(simulation)}
+    ${card('Audit annotations', `${annotations.length}`, listOf('boxes', annotations, annotationView), false)}`
+}
+
+function objectCard({ request, result }: Simulation): Markup | undefined {
+  const { object, oldObject, verdict } = result
+  if (object === null) return undefined
+  const title = verdict === 'refused' ? 'Object when it was refused' : 'Final object'
+  const note = `compared with ${oldObject ? 'the stored one' : 'what was sent'}`
+  return card(title, note, diffView(objectDiff(oldObject ?? request.object ?? null, object)))
+}
+
+/** A section that can be closed. Undefined if it has no body. */
+export function card(
+  title: string,
+  note: string,
+  body?: Markup,
+  isOpen = true,
+): Markup | undefined {
+  if (body === undefined) return undefined
+  return html`<details class="card" data-key="${title}" ${isOpen && 'open'}>
+    <summary><h3>${title}</h3> <span class="muted">${note}</span></summary>
+    ${body}
+  </details>`
+}

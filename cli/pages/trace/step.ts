@@ -1,0 +1,67 @@
+import type { HookReply } from '#shared/apiserver/answerer.ts'
+import { valueDiff } from '#shared/apiserver/display/diff.ts'
+import { numberText } from '#shared/apiserver/display/numbers.ts'
+import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
+import type { InputPlace } from '#shared/apiserver/source.ts'
+import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/apiserver/trace.ts'
+import { diffView } from './diff.ts'
+
+/** Shows a place in the input: as text in a trace, as a way into the editor in the playground. */
+export type PlaceView = (place: InputPlace) => Markup
+
+/** What opens below a step: its settings, its expressions and what it changed. */
+export function stepDetails(step: TraceStep, placeView: PlaceView): Markup {
+  const { call, place } = step
+  const facts = {
+    [step.stage.endsWith('policy') ? 'Binding' : 'Configuration']: step.parent,
+    Parameter: step.param,
+    Source: place && placeView(place),
+    failurePolicy: call?.failurePolicy,
+    timeoutSeconds: call?.timeoutSeconds,
+    Start: durationText(step.startMs),
+    Answer: call?.exchanges.map(({ reply }) => replyText(reply)).join(', then '),
+  }
+  return html`<div class="details">
+    <dl class="facts">
+      ${Object.entries(facts).map(([term, fact]) => fact && html`<div><dt>${term}</dt><dd>${fact}</dd></div>`)}
+    </dl>
+    ${listOf('notes warned', step.warnings, (text) => text)}
+    ${listOf('boxes expressions', step.expressions, (each) => expressionView(each, placeView))}
+    ${listOf('boxes changes', step.changes, changeView)}
+  </div>`
+}
+
+/** Leaves out URLs and bodies, which may hold tokens. */
+function replyText(reply: HookReply): string {
+  if (reply.type === 'unknown') return 'not asked'
+  return `${reply.type === 'response' ? `HTTP ${reply.status}` : reply.type} (${reply.by})`
+}
+
+function expressionView(trace: ExpressionTrace, placeView: PlaceView): Markup {
+  const { name, expression, cost, place } = trace
+  return html`<p class="caption">
+      <code>${name}</code> ${place && placeView(place)}
+      <span class="cost">cost ${numberText(cost)}</span>
+    </p>
+    <pre>${expression.trim()}</pre>
+    ${valueView(trace)}`
+}
+
+export function valueView({ value, error }: ExpressionTrace): Markup {
+  const tone = error !== undefined || value === 'false' ? 'failed' : value === 'true' && 'passed'
+  return html`<pre class="value ${tone}">${error === undefined ? value : `error: ${error}`}</pre>`
+}
+
+function changeView({ path, before, after }: ObjectChange): Markup {
+  return html`<p class="caption"><code>${path}</code></p>${diffView(valueDiff(before, after))}`
+}
+
+/** The CEL cost of these steps; undefined if they evaluated nothing. */
+export function costOf(steps: readonly TraceStep[]): string | undefined {
+  const costs = steps.flatMap(({ expressions = [] }) => expressions.map(({ cost }) => cost))
+  return costs.length > 0 ? numberText(costs.reduce((sum, cost) => sum + cost)) : undefined
+}
+
+export function durationText(ms: number): string {
+  return ms < 1000 ? `${Number(ms.toFixed(1))} ms` : `${Number((ms / 1000).toFixed(2))} s`
+}

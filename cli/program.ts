@@ -1,0 +1,104 @@
+import { Command, CommanderError } from 'commander'
+import { candidates } from './commands/completion/candidates.ts'
+import { COMMANDS } from './commands.ts'
+import { settleConfig } from './common/config-option.ts'
+import type { Cli, ExitCode, Io } from './common/io.ts'
+import { printError } from './common/output.ts'
+import { packageVersion } from './common/package.ts'
+
+/** Runs one command line (without `node` and the script's name) and returns its exit code. Never throws, never exits. */
+export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
+  let exitCode: ExitCode = 0
+  const cli: Cli = {
+    io,
+    action:
+      (name, work) =>
+      async (...args) => {
+        try {
+          exitCode = await work(...args)
+        } catch (thrown) {
+          exitCode = printError(io, `countersign ${name}`, thrown)
+        }
+      },
+  }
+  let speaker = 'countersign'
+  try {
+    if (argv[0] === '__complete') return await complete(argv.slice(1), cli)
+    const program = createProgram(await commandsFor(argv, cli), cli)
+    program.hook('preAction', (_, command) => {
+      speaker = pathOf(command)
+      const note = settleConfig(command, io.env)
+      if (note !== undefined && !command.opts().quiet) io.err(`${speaker}: ${note}\n`)
+    })
+    await program.parseAsync([...argv], { from: 'user' })
+    return exitCode
+  } catch (thrown) {
+    // `--help` and `--version` end the parse with code 0, a usage error with its own.
+    if (thrown instanceof CommanderError) return thrown.exitCode === 0 ? 0 : 2
+    return printError(io, speaker, thrown)
+  }
+}
+
+/** Answers the scripts of `countersign completion`. The last word is the one at the cursor. */
+async function complete(words: readonly string[], cli: Cli): Promise<ExitCode> {
+  const program = createProgram(await commandsFor(words.slice(0, -1), cli), cli)
+  cli.io.out(candidates(program, words))
+  return 0
+}
+
+/** Loads the command that is named, if one is. The others are there to be listed. */
+function commandsFor(argv: readonly string[], cli: Cli): Promise<Command[]> {
+  // No option before a command takes a value.
+  const named = argv.find((word) => word !== 'help' && !word.startsWith('-'))
+  return Promise.all(
+    Object.entries(COMMANDS).map(async ([name, [summary, load]]) =>
+      (name === named ? (await load())(cli) : new Command(name)).summary(summary),
+    ),
+  )
+}
+
+function createProgram(commands: readonly Command[], cli: Cli): Command {
+  const program = new Command('countersign')
+    .description('Verify container images at Kubernetes admission, from outside the cluster.')
+    .version(packageVersion())
+    .addHelpText('after', HELP)
+  for (const command of commands) program.addCommand(command)
+  for (const command of allCommands(program)) {
+    command.exitOverride().configureOutput({
+      writeOut: cli.io.out,
+      writeErr: cli.io.err,
+      outputError: (text, write) => write(withoutUnknownValue(text)),
+      getOutHelpWidth: () => cli.io.columns,
+      getErrHelpWidth: () => cli.io.columns,
+      getOutHasColors: () => cli.io.colors.isColorSupported,
+    })
+    command.showHelpAfterError(`(run '${pathOf(command)} --help' for usage)`)
+  }
+  return program
+}
+
+/** An unknown option may be another program's, such as cosign's `--registry-password=…`. */
+function withoutUnknownValue(message: string): string {
+  return message.replace(/^(error: unknown option '--[^=']*)=.*'/s, "$1'")
+}
+
+function allCommands(command: Command): Command[] {
+  return [command, ...command.commands.flatMap(allCommands)]
+}
+
+function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+}
+
+const HELP = `
+Examples:
+  $ countersign demo
+  $ countersign scan deploy/ --policies policies/
+  $ countersign sign registry.example.com/shop/api:1.4.2 --key cosign.key
+  $ countersign verify registry.example.com/shop/api:1.4.2 --key cosign.pub
+  $ countersign cel 'object.spec.replicas <= 5' --object deployment.yaml
+  $ countersign tokens new --cluster prod-eu
+
+'countersign COMMAND --help' has the options of a command.
+Exit codes: 0 fine, 1 the verdict says no, 2 bad input or usage.
+`

@@ -1,0 +1,125 @@
+import { createHash, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
+import type { SigningAlgorithmSpec } from '@aws-sdk/client-kms'
+import type { AwsCredentials } from '#functions/adapters/kms/aws.ts'
+import { describeKmsError } from '#functions/adapters/kms/aws-error.ts'
+import { callKms } from '#functions/adapters/kms/call.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_KMS_MESSAGE_BYTES } from '#shared/limits/kms.ts'
+import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
+import type { KmsKey } from '#shared/ports.ts'
+import type { HashAlgorithm } from '#shared/signature/types.ts'
+
+/** Produces signatures in cosign's formats: ECDSA in DER, RSA PKCS#1 v1.5, Ed25519. */
+export interface KeySigner {
+  /** Base64 SHA-256 of the public key, which cosign uses as the key hint of a Sigstore bundle. */
+  readonly hint: string
+  readonly publicKey: KeyObject
+  readonly hash: HashAlgorithm
+  sign(message: Uint8Array): Promise<Uint8Array>
+}
+
+/** A signer with a private key at hand. cosign 2 hashes with SHA-256 whatever the curve, so that is the default. */
+export function localSigner(privateKey: KeyObject, hash: HashAlgorithm = 'sha256'): KeySigner {
+  const digest = privateKey.asymmetricKeyType === 'ed25519' ? null : hash
+  const publicKey = createPublicKey(privateKey)
+  return {
+    hint: hintOf(publicKey),
+    publicKey,
+    hash,
+    sign: async (message) => sign(digest, message, privateKey),
+  }
+}
+
+/** A key in KMS and how to reach it. */
+export interface KmsSigningKey extends KmsKey {
+  /** The SDK's default provider chain unless given. */
+  credentials?: AwsCredentials | undefined
+  /** One of the key's signing algorithms; the first of `ALGORITHMS` that it has unless given. */
+  algorithm?: string
+  signal?: AbortSignal
+}
+
+/** Those that a verifier infers from a key: each key type's default hash, and PKCS #1 before PSS. */
+const ALGORITHMS: readonly SigningAlgorithmSpec[] = [
+  'ECDSA_SHA_256',
+  'ECDSA_SHA_384',
+  'ECDSA_SHA_512',
+  'RSASSA_PKCS1_V1_5_SHA_256',
+  'RSASSA_PSS_SHA_256',
+  'ED25519_SHA_512',
+]
+
+/**
+ * A signer whose private key stays in KMS: the digest is made here and signed there, as cosign does
+ * it. Needs `kms:GetPublicKey` and `kms:Sign`. Throws as `callKms` does, and `KEY_INVALID`.
+ */
+export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
+  const { GetPublicKeyCommand, KMSClient, SignCommand } = await import('@aws-sdk/client-kms')
+  const { keyId, region, endpoint, credentials, signal = new AbortController().signal } = key
+  const client = new KMSClient({
+    region,
+    maxAttempts: 1,
+    ...(endpoint !== undefined && { endpoint }),
+    ...(credentials !== undefined && { credentials }),
+  })
+  const call = <T>(operation: string, send: (abortSignal: AbortSignal) => Promise<T>) =>
+    callKms({
+      doing: `KMS ${operation} of ${keyId} in ${region}`,
+      signal,
+      timeoutMs: SIGNING_CALL_MS,
+      describe: describeKmsError,
+      send,
+    })
+  const { PublicKey: spki, SigningAlgorithms: listed = [] } = await call(
+    'GetPublicKey',
+    (abortSignal) => client.send(new GetPublicKeyCommand({ KeyId: keyId }), { abortSignal }),
+  )
+  // KMS refuses a name it does not know.
+  const named = key.algorithm as SigningAlgorithmSpec | undefined
+  const algorithm = named ?? ALGORITHMS.find((name) => listed.includes(name))
+  if (algorithm === undefined || spki === undefined) {
+    const found = listed.join(', ') || 'nothing'
+    throw unfit(keyId, `signs with ${found}, expected one of ${ALGORITHMS.join(', ')}`)
+  }
+  const publicKey = createPublicKey({ key: Buffer.from(spki), format: 'der', type: 'spki' })
+  const hash = algorithm === 'ED25519_SHA_512' ? undefined : hashOf(algorithm)
+  const signAs = async (MessageType: 'RAW' | 'DIGEST', Message: Uint8Array) => {
+    const input = { KeyId: keyId, SigningAlgorithm: algorithm, MessageType, Message }
+    const { Signature } = await call('Sign', (abortSignal) =>
+      client.send(new SignCommand(input), { abortSignal }),
+    )
+    return Signature ?? new Uint8Array()
+  }
+  const signWhole = (message: Uint8Array, because: string) => {
+    if (message.length <= MAX_KMS_MESSAGE_BYTES) return signAs('RAW', message)
+    const bound = `KMS signs at most ${MAX_KMS_MESSAGE_BYTES} bytes with such a key, not ${message.length}`
+    throw unfit(keyId, `${because}, and ${bound}`)
+  }
+  return {
+    hint: hintOf(publicKey),
+    publicKey,
+    hash: hash ?? 'sha256',
+    async sign(message) {
+      if (hash === undefined) return signWhole(message, 'is an Ed25519 key')
+      const digest = createHash(hash).update(message).digest()
+      const signature = await signAs('DIGEST', digest)
+      // moto, which pipelines are tried against, ignores the message type and hashes the digest again.
+      if (!verify(hash, digest, publicKey, signature)) return signature
+      return signWhole(message, 'is in an emulator that signs only whole messages')
+    },
+  }
+}
+
+function hashOf(algorithm: string): HashAlgorithm {
+  const [, bits] = /_SHA_(384|512)$/.exec(algorithm) ?? []
+  return bits === undefined ? 'sha256' : bits === '384' ? 'sha384' : 'sha512'
+}
+
+function hintOf(publicKey: KeyObject): string {
+  const spki = publicKey.export({ type: 'spki', format: 'der' })
+  return createHash('sha256').update(spki).digest('base64')
+}
+
+function unfit(keyId: string, reason: string): AdmissionError {
+  return new AdmissionError('KEY_INVALID', `KMS key ${keyId} ${reason}`)
+}

@@ -1,0 +1,39 @@
+import type { Config } from '#functions/deployment/config.ts'
+import { hashInPlaceWith } from '#shared/bytes.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { TAG_TTL_MS } from '#shared/limits/cache.ts'
+import type { KmsPort } from '#shared/ports.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
+import { kmsKeysFrom } from './kms/keys.ts'
+import { pinnedKms } from './kms/pinned.ts'
+import { fetchFrom, type Platform } from './ports.ts'
+import { registryLogins } from './registry-credentials/logins.ts'
+
+/**
+ * Registry client and verifier of one isolate. A module of its own because validate loads it only when a seal does not
+ * cover an object. Throws `CONFIG_INVALID` when a variable that the config names is missing or wrong.
+ */
+export function createLive(config: Config, platform: Platform, kms: KmsPort): Live {
+  const { now = Date.now } = platform
+  if (platform.hash.isNative) hashInPlaceWith(platform.hash.sha256)
+  const fetch = fetchFrom(platform)
+  const allowedHosts = config.revocation?.allow ?? []
+  return {
+    registry: createRegistryClient({
+      fetch,
+      now,
+      ...registryLogins(config.registries, platform),
+      maxAttestationBytes: platform.maxAttestationBytes,
+      tagTtlMs: (config.registries.tagCacheSeconds ?? TAG_TTL_MS / 1000) * 1000,
+      sharesQuestions: platform.sharesQuestions,
+      plainHttpHosts: config.registries.plainHttp,
+      allowedHosts: config.registries.allow ?? [],
+    }),
+    verifier: createVerifier({
+      now,
+      kms: kmsKeysFrom(config, platform, pinnedKms(kms, config.kms.pinned)),
+      revocation: { fetch, allowedHosts },
+    }),
+  }
+}

@@ -1,0 +1,199 @@
+import type { Config } from '#functions/deployment/config.ts'
+import { type Bytes, fromBase64 } from '#shared/bytes.ts'
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import type {
+  FetchPort,
+  HashPort,
+  KmsKey,
+  KmsPort,
+  LogPort,
+  TrustingFetch,
+  VaultPort,
+} from '#shared/ports.ts'
+import { kmsKeyRing, type RingSecret, secretKeyRing } from '#shared/seal/keyring.ts'
+import type { KeyRing } from '#shared/seal/types.ts'
+import type { AwsCredentials } from './kms/aws.ts'
+import type { KmsPlatform } from './kms/aws-client.ts'
+
+/** Environment variables of a process, or bindings of a Worker: where secrets are looked up by name. */
+export type EnvVars = Readonly<Record<string, unknown>>
+
+/** The services that a runtime provides. */
+export interface Platform {
+  env: EnvVars
+  log: LogPort
+  hash: HashPort
+  /** Largest body that can be read here, bytes. */
+  maxBodyBytes: number
+  /** Memory for reviews under way, bytes; `MAX_REVIEW_MEMORY_BYTES` when absent. */
+  maxReviewMemoryBytes?: number
+  /** Bytes of attestations that one review may download; `MAX_ATTESTATION_BYTES` when absent. */
+  maxAttestationBytes?: number
+  /** Epoch milliseconds; the system clock when absent. */
+  now?: () => number
+  /** True if the log service extracts embedded metrics. */
+  metrics?: boolean
+  fetch?: FetchPort
+  /** Absent on runtimes that cannot trust a private CA. */
+  trustingFetch?: TrustingFetch
+  /** Loads ahead what the first call of `fetch` would load. */
+  loadNetwork?: () => Promise<void>
+  /**
+   * True if one review may wait for the registry's answer to another. Only for a server: never on
+   * Lambda or Workers, where work does not outlive its request.
+   */
+  sharesQuestions?: boolean
+  /** Only where this process is one of several of a server. */
+  serverBundles?: ServerBundles | undefined
+  /** Registers last work, which never rejects. Only where a process knows that it ends. */
+  beforeEnd?: (work: () => Promise<unknown>) => void
+  /** AWS KMS when absent. */
+  kms?: KmsPort
+  /** A fallback for when the environment has no AWS credentials. */
+  awsCredentials?: () => Promise<AwsCredentials | undefined>
+}
+
+/** A signed policy bundle that a process of this server has accepted. */
+export interface SharedBundle {
+  sequence: number
+  /** SHA-256 hex of the signed payload. */
+  hash: string
+  /** The text of the file, with its signature. */
+  file: string
+}
+
+/** What a server remembers for all its processes. */
+export interface ServerBundles {
+  /** The policy bundle with the highest sequence, which is `offer` if that is higher. Never rejects. */
+  newest(offer?: SharedBundle): Promise<SharedBundle | undefined>
+}
+
+/** A secret by its name. Throws `CONFIG_INVALID` when the variable is not set. */
+export function secretFrom(env: EnvVars, name: string): string {
+  const value = Object.hasOwn(env, name) ? env[name] : undefined
+  if (typeof value === 'string' && value.trim() !== '') return value.trim()
+  throw new AdmissionError('CONFIG_INVALID', `variable ${name} is not set, but the config names it`)
+}
+
+/** Every variable the config names that is not set. */
+export function missingVariables(config: Config, env: EnvVars): string[] {
+  const { key } = config.outcomes
+  const { vault } = config.kms
+  const names = [
+    ...(vault === undefined ? [] : [vault.tokenEnv]),
+    ...config.clusters.flatMap(({ api }) => (api === undefined ? [] : [api.tokenEnv])),
+    ...(key.kind === 'secrets' ? key.secrets.map((secret) => secret.env) : []),
+    ...[...config.registries.credentials, ...(config.registries.secrets ?? [])].flatMap(
+      variablesOf,
+    ),
+    ...(config.events?.sinks ?? []).flatMap((sink) =>
+      sink.kind === 'http' ? sink.headers.flatMap(variablesOf) : [],
+    ),
+  ]
+  return names.filter((name) => {
+    const value = Object.hasOwn(env, name) ? env[name] : undefined
+    return typeof value !== 'string' || value.trim() === ''
+  })
+}
+
+/** The variables that an entry of the config names: each key that ends in `Env` holds one. */
+function variablesOf(entry: object): string[] {
+  const fields: [string, unknown][] = Object.entries(entry)
+  return fields.flatMap(([key, value]) =>
+    key.endsWith('Env') && typeof value === 'string' ? [value] : [],
+  )
+}
+
+/**
+ * AWS KMS with the credentials of the environment; without any there, those of the SDK's default chain. Loaded when it
+ * is first called: most deployments without KMS keys never do.
+ */
+export function kmsFrom(platform: KmsPlatform & Pick<Platform, 'kms'>): KmsPort {
+  if (platform.kms !== undefined) return platform.kms
+  let clientFor: ((key: KmsKey) => KmsPort) | undefined
+  const load = async (key: KmsKey) => {
+    const { awsKmsClients } = await import('./kms/aws-client.ts')
+    clientFor ??= awsKmsClients(platform, awsCredentials(platform.env))
+    return clientFor(key)
+  }
+  return {
+    getPublicKey: async (...call) => (await load(call[0])).getPublicKey(...call),
+    verify: async (...call) => (await load(call[0])).verify(...call),
+    generateMac: async (...call) => (await load(call[0])).generateMac(...call),
+  }
+}
+
+/** A VaultPort using the token in `tokenEnv`. Loaded on first use, as few deployments need it. */
+export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: string): VaultPort {
+  let loaded: VaultPort | undefined
+  const load = async () => {
+    const { createVault } = await import('./kms/vault.ts')
+    const token = () => secretFrom(platform.env, tokenEnv)
+    loaded ??= createVault({ fetch: fetchFrom(platform), token })
+    return loaded
+  }
+  return {
+    getPublicKey: async (...call) => (await load()).getPublicKey(...call),
+    verify: async (...call) => (await load()).verify(...call),
+  }
+}
+
+/** The AWS credentials of the environment, as Lambda sets them, or undefined. */
+export function awsCredentials(env: EnvVars): AwsCredentials | undefined {
+  const [accessKeyId, secretAccessKey, sessionToken] = [
+    env.AWS_ACCESS_KEY_ID,
+    env.AWS_SECRET_ACCESS_KEY,
+    env.AWS_SESSION_TOKEN,
+  ]
+  if (typeof accessKeyId !== 'string' || typeof secretAccessKey !== 'string') return undefined
+  return {
+    accessKeyId,
+    secretAccessKey,
+    ...(typeof sessionToken === 'string' && sessionToken !== '' && { sessionToken }),
+  }
+}
+
+/** FetchPort of the platform. */
+export function fetchFrom(platform: Pick<Platform, 'fetch'>): FetchPort {
+  // Called through the global each time: Workers refuse a fetch that is called as a method.
+  return platform.fetch ?? ((url, init) => fetch(url, init))
+}
+
+/**
+ * The seal's key ring. If its secrets are missing or invalid, it throws on use rather than here, so
+ * the function still responds: nothing is sealed, and validate verifies live or denies.
+ */
+export function keyRingFrom(config: Config, platform: Platform, kms: KmsPort): KeyRing {
+  const { key } = config.outcomes
+  try {
+    return key.kind === 'kms'
+      ? kmsKeyRing({ kms, key: key.key, hash: platform.hash })
+      : secretKeyRing(
+          key.secrets.map(({ id, env }) => toSecret(id, env, platform.env)),
+          platform.hash,
+        )
+  } catch (thrown) {
+    const cause = toAdmissionError(thrown, 'reading the sealing key')
+    const fail = async () => {
+      throw new AdmissionError('SEAL_KEY_UNAVAILABLE', cause.message, { cause })
+    }
+    return { current: fail, find: fail }
+  }
+}
+
+/** Throws `CONFIG_INVALID` if the variable is not set or holds no base64. */
+export function toSecret(kid: string, name: string, env: EnvVars): RingSecret {
+  const secret: Bytes | undefined = fromBase64(secretFrom(env, name))
+  if (secret === undefined) {
+    throw new AdmissionError('CONFIG_INVALID', `variable ${name} holds no standard base64`)
+  }
+  return { kid, secret }
+}
+
+/** A client certificate that the TLS terminator has verified and does not know to be revoked. */
+export interface ClientCertificate {
+  /** SHA-256 of the DER, lower-case hex without colons. */
+  fingerprint: string
+  /** In RFC 2253 format. */
+  subject: string
+}

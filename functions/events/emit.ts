@@ -1,0 +1,54 @@
+import type { Platform } from '#functions/adapters/ports.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { logFault } from '#functions/door/fault.ts'
+import { type PolicyEvent, policyEvents } from '#shared/reports/event.ts'
+import type { SinkSet } from './sinks.ts'
+import type { EmitEvents } from './types.ts'
+
+/** The event emitter for a config, or undefined if events are disabled. Sinks load on first use. */
+export function createEvents(config: Config, platform: Platform): EmitEvents | undefined {
+  const { events } = config
+  if (events === undefined || !(events.log || events.sinks.length > 0)) return undefined
+  const { log } = platform
+  const { include, phases } = events
+  const sinks = events.sinks.length > 0 ? new LazySinks(config, platform) : undefined
+  return (reviewed, leftMs, after) => {
+    if (phases?.includes(reviewed.phase) === false) return
+    try {
+      const emitted = policyEvents(reviewed, (status) => include?.includes(status) ?? true)
+      if (events.log) for (const event of emitted) log({ level: levelOf(event), ...event })
+      if (sinks === undefined || emitted.length === 0) return
+      const work = sinks.deliver(emitted)
+      after?.(work, leftMs)
+    } catch (thrown) {
+      logFault(log, thrown, 'telling of events')
+    }
+  }
+}
+
+function levelOf({ status }: PolicyEvent): 'info' | 'warn' {
+  return status === 'pass' || status === 'skip' ? 'info' : 'warn'
+}
+
+/** The sinks of one isolate, imported lazily so that functions without sinks never load them. */
+class LazySinks {
+  readonly #config: Config
+  readonly #platform: Platform
+  #set: SinkSet | undefined
+
+  constructor(config: Config, platform: Platform) {
+    this.#config = config
+    this.#platform = platform
+  }
+
+  /** Queues events and sends what is queued. Never rejects. */
+  async deliver(events: readonly PolicyEvent[]): Promise<void> {
+    try {
+      const { createSinks } = await import('./sinks.ts')
+      this.#set ??= createSinks(this.#config, this.#platform)
+      await this.#set.deliver(events)
+    } catch (thrown) {
+      logFault(this.#platform.log, thrown, 'telling of events')
+    }
+  }
+}

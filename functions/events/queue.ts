@@ -1,0 +1,125 @@
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { MAX_QUEUED_EVENTS, SINK_PAUSE_MS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
+import { MAX_TRIES } from '#shared/limits/registry.ts'
+import type { LogPort } from '#shared/ports.ts'
+import type { PolicyEvent } from '#shared/reports/event.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import { DeliveryError, type Sink } from './delivery.ts'
+
+export interface QueueOptions {
+  /** Epoch milliseconds. */
+  now: () => number
+  log: LogPort
+  /** The timeout of one delivery. */
+  timeoutMs?: number
+}
+
+interface Waiting {
+  event: PolicyEvent
+  tries: number
+}
+
+/**
+ * The queue for one sink. One delivery is in flight at a time and batches the events that have
+ * accumulated. Failed events are retried once, later. After that, or when the queue is full, events
+ * are dropped, counted and logged.
+ */
+export class SinkQueue {
+  readonly #sink: Sink
+  readonly #options: QueueOptions
+  #waiting: Waiting[] = []
+  #dropped = 0
+  #pausedUntil = 0
+  /** Blocks other deliveries until then. It expires because a platform may kill one silently. */
+  #busyUntil = 0
+
+  constructor(sink: Sink, options: QueueOptions) {
+    this.#sink = sink
+    this.#options = options
+  }
+
+  add(events: readonly PolicyEvent[]): void {
+    this.#waiting.push(...events.map((event) => ({ event, tries: 0 })))
+    this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
+  }
+
+  /** Sends queued events, unless a flush is running or the sink is backing off. Never rejects. */
+  async flush(): Promise<void> {
+    const { now } = this.#options
+    if (now() < this.#busyUntil) return
+    while (this.#waiting.length > 0 && now() >= this.#pausedUntil) {
+      this.#busyUntil = now() + this.#timeoutMs + 1000
+      if (!(await this.#sendNext())) break
+    }
+    this.#busyUntil = 0
+  }
+
+  /** A last try, even during a pause. What is left after it is logged as dropped. Never rejects. */
+  async end(): Promise<void> {
+    this.#pausedUntil = 0
+    await this.flush()
+    this.#drop(this.#waiting.length)
+    if (this.#dropped > 0) this.#report('the server stops')
+  }
+
+  get #timeoutMs(): number {
+    return this.#options.timeoutMs ?? SINK_TIMEOUT_MS
+  }
+
+  async #sendNext(): Promise<boolean> {
+    const batch = this.#waiting.splice(0, this.#sink.maxEvents)
+    const events = batch.map(({ event }) => event)
+    try {
+      const signal = new AbortController().signal
+      await withTimeout(signal, this.#timeoutMs, this.#sink.name, (own) =>
+        this.#sink.send(events, own),
+      )
+      if (this.#dropped > 0) this.#report('recovered')
+      return true
+    } catch (thrown) {
+      this.#failed(batch, thrown)
+      return false
+    }
+  }
+
+  #failed(batch: readonly Waiting[], thrown: unknown): void {
+    const { reason, isTransient, refused } = describe(thrown)
+    const again = batch.filter(({ event, tries }) => {
+      return isTransient && tries + 1 < MAX_TRIES && (refused?.includes(event) ?? true)
+    })
+    this.#dropped += (refused ?? batch).length - again.length
+    this.#waiting.unshift(...again.map(({ event, tries }) => ({ event, tries: tries + 1 })))
+    this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
+    this.#pausedUntil = this.#options.now() + SINK_PAUSE_MS
+    this.#report(reason)
+  }
+
+  /** Drops the oldest events, since recent ones are more useful. */
+  #drop(count: number): void {
+    if (count <= 0) return
+    this.#waiting.splice(0, count)
+    this.#dropped += count
+  }
+
+  #report(reason: string): void {
+    const { name } = this.#sink
+    const dropped = this.#dropped
+    this.#dropped = 0
+    const waiting = this.#waiting.length
+    this.#options.log({ level: 'warn', event: 'sink', sink: name, reason, waiting, dropped })
+  }
+}
+
+/** Describes a failure in our own words, because a platform error may quote a header. */
+function describe(thrown: unknown): {
+  reason: string
+  isTransient: boolean
+  refused?: readonly PolicyEvent[] | undefined
+} {
+  if (thrown instanceof DeliveryError) {
+    return { reason: thrown.message, isTransient: thrown.isTransient, refused: thrown.refused }
+  }
+  if (!(thrown instanceof AdmissionError)) return { reason: 'no answer', isTransient: true }
+  const { code, message } = toAdmissionError(thrown, '')
+  return { reason: message, isTransient: code !== 'CONFIG_INVALID' }
+}

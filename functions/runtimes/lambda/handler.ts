@@ -1,0 +1,112 @@
+import { readCertificate } from '#functions/adapters/certificate-node.ts'
+import { schedule } from '#functions/door/deadline.ts'
+import { type App, type Reply, textReply } from '#functions/door/exchange.ts'
+import type { Bytes } from '#shared/bytes.ts'
+import { fromBase64 } from '#shared/bytes.ts'
+import { EVENT_HOLD_MS } from '#shared/limits/events.ts'
+
+/** The members we use of an HTTP API event (payload 2.0); Function URLs send the same. */
+export interface HttpEvent {
+  version?: string
+  rawPath?: string
+  rawQueryString?: string
+  headers?: Record<string, string | undefined>
+  requestContext?: {
+    stage?: string
+    http?: { method?: string; sourceIp?: string }
+    /** Set on mutual TLS domains, after API Gateway has checked it against the trust store. */
+    authentication?: { clientCert?: { clientCertPem?: string } } | null
+  }
+  body?: string | null
+  isBase64Encoded?: boolean
+}
+
+export interface HttpResult {
+  statusCode: number
+  headers: Record<string, string>
+  body: string
+  isBase64Encoded: false
+}
+
+/** The member we use of Lambda's context. */
+export interface InvocationContext {
+  getRemainingTimeInMillis?: () => number
+}
+
+export type LambdaHandler = (event: HttpEvent, context: InvocationContext) => Promise<HttpResult>
+
+/**
+ * A Lambda handler around an app. The body goes to the app as the text the event carries. Never
+ * throws: a malformed event gets 400 and an internal fault 500.
+ */
+export function toLambdaHandler(app: App): LambdaHandler {
+  return async (event, context) => {
+    const method = event?.requestContext?.http?.method
+    if (event?.version !== '2.0' || method === undefined) {
+      return toResult(textReply(400, 'not an HTTP API or Function URL event\n'))
+    }
+    const work: { done: Promise<void>; leftMs: number }[] = []
+    try {
+      const reply = await app.answer({
+        method,
+        url: urlOf(event),
+        header: (name) => headerOf(event, name),
+        body: bodyOf(event),
+        address: event.requestContext?.http?.sourceIp,
+        certificate: () => {
+          const pem = event.requestContext?.authentication?.clientCert?.clientCertPem
+          return typeof pem === 'string' ? readCertificate(pem) : undefined
+        },
+        remainingMs: () => context.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY,
+        afterAnswer: (done, leftMs) => work.push({ done, leftMs }),
+      })
+      await Promise.all(work.map(({ done, leftMs }) => waitBriefly(done, leftMs)))
+      return toResult(method === 'HEAD' ? { ...reply, body: '' } : reply)
+    } catch {
+      // The app handles its own faults. This is a last resort and never admits.
+      return toResult(textReply(500, 'internal error\n'))
+    }
+  }
+}
+
+/** Delays the response briefly for background work, as Lambda freezes the process afterwards. */
+async function waitBriefly(done: Promise<void>, leftMs: number): Promise<void> {
+  let stop: (() => void) | undefined
+  const over = new Promise<void>((resolve) => {
+    stop = schedule(resolve, Math.max(0, Math.min(leftMs, EVENT_HOLD_MS)))
+  })
+  await Promise.race([done, over])
+  stop?.()
+}
+
+function urlOf(event: HttpEvent): string {
+  const query = event.rawQueryString ? `?${event.rawQueryString}` : ''
+  return new URL(`https://lambda${pathOf(event)}${query}`).href
+}
+
+/** AWS writes names in lower case, but an event that was made by hand may not. */
+function headerOf({ headers }: HttpEvent, name: string): string | undefined {
+  const value =
+    headers?.[name] ??
+    Object.entries(headers ?? {}).find(([key]) => key.toLowerCase() === name)?.[1]
+  return typeof value === 'string' ? value.trim() : undefined
+}
+
+/** The path without the name of the stage, which HTTP APIs put in front unless it is `$default`. */
+function pathOf({ rawPath = '/', requestContext }: HttpEvent): string {
+  const stage = requestContext?.stage
+  const path = rawPath.startsWith('/') ? rawPath : `/${rawPath}`
+  return stage && stage !== '$default' && path.startsWith(`/${stage}/`)
+    ? path.slice(stage.length + 1)
+    : path
+}
+
+function bodyOf({ body, isBase64Encoded }: HttpEvent): string | Bytes {
+  if (!isBase64Encoded) return body ?? ''
+  // Map invalid base64 to invalid UTF-8, so that the app reports a malformed body.
+  return fromBase64(body ?? '') ?? new Uint8Array([0xff])
+}
+
+function toResult({ status, headers, body }: Reply): HttpResult {
+  return { statusCode: status, headers: { ...headers }, body, isBase64Encoded: false }
+}

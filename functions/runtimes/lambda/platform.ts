@@ -1,0 +1,24 @@
+import { text } from 'countersign:deployment'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeNetwork } from '#functions/adapters/network-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { parseDeployment } from '#functions/deployment/deployment.ts'
+import { jsonLog } from '#functions/door/log.ts'
+import { STAGE_VARIABLE, stagedLog } from '#functions/door/metrics.ts'
+import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
+
+/** The deployment embedded in this function bundle. */
+export const deployment = parseDeployment(text)
+
+/** Lambda: secrets in the environment, one log line per decision on standard output. */
+export const platform: Platform = {
+  env: process.env,
+  log: stagedLog(
+    jsonLog((line) => process.stdout.write(`${line}\n`)),
+    process.env[STAGE_VARIABLE],
+  ),
+  hash: nodeHash,
+  ...nodeNetwork,
+  metrics: true,
+  maxBodyBytes: LAMBDA_MAX_BODY_BYTES,
+}

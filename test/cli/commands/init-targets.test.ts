@@ -1,0 +1,123 @@
+import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { hashOf } from '#test/fakes/review.ts'
+import { countersign } from '../harness.ts'
+
+let folder: string
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+})
+
+afterEach(() => rm(folder, { recursive: true }))
+
+const inside = (name: string) => path.join(folder, name)
+const init = (line: string) => countersign(['init', folder, ...line.split(' ').filter(Boolean)])
+const read = (name: string) => readFile(inside(name), 'utf8')
+const names = async (below = '') => (await readdir(inside(below))).sort()
+
+const COMMON = '.gitignore COUNTERSIGN.md README.md countersign.yaml my-cluster.token policies'
+const LOCAL = 'image-signing.key image-signing.pub secrets.env'
+const ARN = 'arn:aws:acm:eu-west-1:123456789012:certificate/a'
+
+describe('init --target', () => {
+  test.each([
+    [
+      'aws',
+      'cdk.json infra package.json serverless.yml',
+      'aws-cdk aws-cdk-lib constructs esbuild osls',
+    ],
+    ['cloudflare', `${LOCAL} package.json wrangler.jsonc`, 'wrangler'],
+    ['server --endpoint https://[::1]:8443', `${LOCAL} infra`, ''],
+  ])('%s writes what that needs beside the files of a repository', async (target, own, tools) => {
+    await writeFile(inside('README.md'), 'mine')
+    await writeFile(inside('.gitignore'), 'mine')
+    const { code, out } = await init(`--target ${target}`)
+    expect(code).toBe(0)
+    expect(await names()).toEqual(`${COMMON} ${own}`.split(' ').sort())
+    expect(await read('README.md')).toBe('mine')
+    const ignored = (await read('.gitignore')).split('\n')
+    expect(ignored).toEqual(expect.arrayContaining(['mine', '/*.token']))
+    const { devDependencies = {} } = JSON.parse(await read('package.json').catch(() => '{}'))
+    expect(Object.keys(devDependencies).join(' ')).toBe(tools)
+
+    const token = (await read('my-cluster.token')).trim()
+    expect(await read('countersign.yaml')).toContain(hashOf(token))
+    expect(out + (await read('COUNTERSIGN.md'))).not.toContain(token)
+    for (const name of (await names()).filter((each) => /\.(token|key|env)$/.test(each))) {
+      expect((await stat(inside(name))).mode & 0o777, name).toBe(0o600)
+    }
+    const [enter, ...commands] = out.match(/(?<=^ {4})\S.*/gm) ?? []
+    expect(enter).toBe(`cd ${folder}`)
+    for (const command of commands) expect(await read('COUNTERSIGN.md')).toContain(command)
+    expect((await countersign(['lint', '--config', inside('countersign.yaml')])).code).toBe(0)
+  })
+
+  test('quotes a folder for the shell', async () => {
+    const { out } = await countersign(['init', inside("it's new"), '--target', 'cloudflare'])
+    expect(out).toContain(`cd '${folder}/it'\\''s new'\n`)
+  })
+
+  test.each([
+    ['--target cloudflare --region eu-west-1', '--region  is for AWS KMS'],
+    [
+      '--target cloudflare --endpoint https://a.test/below',
+      '--endpoint  expected https://host for',
+    ],
+    ['--target server', '--endpoint  expected https://host[:port]'],
+    ['--target server --endpoint https://a$(id).test', '--endpoint  expected https://host'],
+    ['--target aws --endpoint https://a.test', '--certificate-arn  expected the ARN'],
+    [`--target aws --certificate-arn ${ARN}`, '--certificate-arn  is for --target aws with'],
+    [
+      `--target aws --endpoint https://a.test --region us-east-1 --certificate-arn ${ARN}`,
+      '--certificate-arn  is in eu-west-1',
+    ],
+  ])('refuses %s', async (options, message) => {
+    const { code, err } = await init(options)
+    expect([code, err, await names()]).toEqual([2, expect.stringContaining(message), []])
+  })
+
+  test.each([
+    ['package.json', '--target aws', /Name a folder of its own, such as .*admission$/m],
+    ['image-signing.pub', '--key', /Name a folder of its own, such as .*admission$/m],
+  ])('with %s in the way, says what to do and changes nothing', async (name, options, advice) => {
+    await writeFile(inside(name), 'mine')
+    await writeFile(inside('.gitignore'), 'mine')
+    const { code, err } = await init(options)
+    expect([code, err]).toEqual([2, expect.stringMatching(advice)])
+    expect([await names(), await read('.gitignore')]).toEqual([['.gitignore', name], 'mine'])
+  })
+
+  test('writes no secret beside a .gitignore that git does not follow', async () => {
+    await writeFile(inside('other'), 'mine')
+    await symlink(inside('other'), inside('.gitignore'))
+    expect((await init('--target cloudflare')).code).toBe(2)
+    expect([await names(), await read('other')]).toEqual([['.gitignore', 'other'], 'mine'])
+  })
+})
+
+describe('an endpoint', () => {
+  test.each([
+    ['admission.example.com', true],
+    ['EXAMPLE.org:8443', true],
+    ['gate.example', true],
+    ['example.com.shop.test', false],
+    ['myexample.com', false],
+  ])('at %s is told to be a placeholder: %s', async (host, isTold) => {
+    await init(`--endpoint https://${host}`)
+    const config = ['--config', inside('countersign.yaml')]
+    const linted = await countersign(['lint', '--strict', ...config])
+    const hooks = await countersign([
+      'webhooks',
+      ...config,
+      '--cluster',
+      'my-cluster',
+      '--token-placeholder',
+    ])
+    expect([linted.code, hooks.code]).toEqual([0, 0])
+    expect(/^note: endpoint: .* is a placeholder/.test(linted.err)).toBe(isTold)
+    expect(hooks.err.includes('is a placeholder')).toBe(isTold)
+  })
+})

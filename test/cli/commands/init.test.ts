@@ -1,0 +1,196 @@
+import { createPrivateKey, createPublicKey } from 'node:crypto'
+import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { run } from '#cli/program.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { countersign, recorder, tokenIn } from '../harness.ts'
+
+let folder: string
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+})
+
+afterEach(() => rm(folder, { recursive: true }))
+
+const init = (...args: string[]) => countersign(['init', folder, ...args])
+const read = (name: string) => readFile(path.join(folder, name), 'utf8')
+const names = async () => (await readdir(folder, { recursive: true })).sort()
+
+const PLAIN = [
+  '.gitignore',
+  'README.md',
+  'countersign.yaml',
+  'policies',
+  'policies/signed-images.yaml',
+]
+
+describe('init', () => {
+  test('writes a config, a policy that audits, and the next steps', async () => {
+    const { code, out, err } = await init(
+      '--cluster',
+      'prod-eu',
+      '--endpoint',
+      'https://a.example.com/x',
+    )
+    expect({ code, err }).toEqual({ code: 0, err: '' })
+    expect(await names()).toEqual(PLAIN)
+    const config = await read('countersign.yaml')
+    expect(config).toContain(hashOf(tokenIn(out)))
+    expect(config).toContain('endpoint: https://a.example.com/x\n')
+    expect(await read('policies/signed-images.yaml')).toContain('validationActions: [Audit]')
+    const guide = await read('README.md')
+    expect(guide).toContain('aws kms create-key --region eu-central-1')
+    expect(guide).toContain('countersign sign --key awskms:///alias/image-signing --region eu-')
+    expect(guide).toContain('doctor --config countersign.yaml --cluster prod-eu')
+    for (const name of PLAIN.filter((each) => each !== 'policies')) {
+      expect(await read(name)).not.toContain(tokenIn(out))
+    }
+  })
+
+  test('--key makes a pair, the private one for its owner alone and never to be committed', async () => {
+    expect((await init('--key')).code).toBe(0)
+    expect(await names()).toEqual([...PLAIN, 'image-signing.key', 'image-signing.pub'].sort())
+    expect((await stat(path.join(folder, 'image-signing.key'))).mode & 0o777).toBe(0o600)
+    const key = createPrivateKey(await read('image-signing.key'))
+    const pub = createPublicKey(key).export({ type: 'spki', format: 'pem' })
+    expect(await read('image-signing.pub')).toBe(pub)
+    expect(await read('.gitignore')).toMatch(/^\*\.key$/m)
+    expect((await read('policies/signed-images.yaml')).replaceAll(/^ +/gm, '')).toContain(pub)
+    expect(await read('README.md')).not.toContain('aws kms')
+  })
+
+  test('makes what dev serves at once, and doctor finds nothing wrong with it', async () => {
+    await init('--key')
+    const config = path.join(folder, 'countersign.yaml')
+    const state = path.join(folder, 'state')
+    const stop = new AbortController()
+    let output = ''
+    let started = () => {}
+    const isUp = new Promise<void>((resolve) => {
+      started = resolve
+    })
+    const print = (text: string) => {
+      output += text
+      if (/Stop with Ctrl-C/.test(output)) started()
+    }
+    const { io } = recorder({ out: print, err: print, signal: stop.signal })
+    const ended = run(['dev', '--config', config, '--port', '0', '--state', state], io)
+    await isUp
+    const [, endpoint = '', token = ''] =
+      /(https:\/\/localhost:\d+)\/v1\/my-cluster\/([0-9a-f]{40})\//.exec(output) ?? []
+    const ca = path.join(state, 'ca.pem')
+    const ran = await countersign(
+      ['doctor', '--config', config, '--cluster', 'my-cluster', '--endpoint', endpoint].concat([
+        '--ca-bundle',
+        ca,
+        '--calls',
+        '1',
+        '--output',
+        'json',
+      ]),
+      { env: { COUNTERSIGN_TOKEN: token } },
+    )
+    stop.abort()
+    await ended
+    const { checks } = JSON.parse(ran.out) as { checks: { check: string; status: string }[] }
+    expect(checks.filter(({ status }) => status !== 'ok').map(({ check }) => check)).toEqual([
+      'dns',
+      'image',
+      'egress',
+    ])
+    expect(ran.code).toBe(0)
+  })
+
+  test('writes over nothing: with one of the files there, none is written', async () => {
+    await writeFile(path.join(folder, 'countersign.yaml'), 'mine')
+    await symlink('/nowhere', path.join(folder, 'image-signing.key'))
+    const { code, err } = await init('--key')
+    expect(code).toBe(2)
+    expect(err).toBe(
+      [
+        `countersign init: ${folder} has a project already; nothing is written over, and nothing was written`,
+        `  ${path.join(folder, 'countersign.yaml')}  is there`,
+        `  ${path.join(folder, 'image-signing.key')}  is there`,
+        '',
+      ].join('\n'),
+    )
+    expect(await names()).toEqual(['countersign.yaml', 'image-signing.key'])
+    expect(await read('countersign.yaml')).toBe('mine')
+  })
+
+  test.each(['README.md', 'readme.md', 'README.rst', 'README'])(
+    'leaves %s alone, and writes the steps beside it',
+    async (name) => {
+      await writeFile(path.join(folder, name), 'mine')
+      const { code, out } = await init()
+      expect([code, await read(name)]).toEqual([0, 'mine'])
+      const others = PLAIN.filter((each) => each !== 'README.md')
+      expect(await names()).toEqual([...others, name, 'COUNTERSIGN.md'].sort())
+      expect(out).toContain(`the steps in ${path.join(folder, 'COUNTERSIGN.md')}.`)
+      expect(await read('COUNTERSIGN.md')).toContain('countersign doctor')
+      expect((await countersign(['lint', folder, '--strict'])).code).toBe(0)
+    },
+  )
+
+  test('leaves a .gitignore as it is and says what belongs into it', async () => {
+    await writeFile(path.join(folder, '.gitignore'), 'mine\n')
+    const { code, err } = await init()
+    expect([code, await read('.gitignore')]).toEqual([0, 'mine\n'])
+    expect(err).toMatch(/is left as it is; have in it:\n[\s\S]*^\*\.key$/m)
+  })
+
+  test('takes nothing that a config could not hold, and says all of it', async () => {
+    for (const endpoint of ['http://x', 'https://x:', 'https://x:99999', 'https://[::1']) {
+      const args = ['--cluster', 'Prod', '--endpoint', endpoint, '--region', 'mars']
+      const { code, err } = await init(...args)
+      expect(code).toBe(2)
+      expect(err).toMatch(/--cluster {2}.*\n {2}--endpoint {2}.*\n {2}--region {2}/)
+    }
+    expect(await names()).toEqual([])
+  })
+
+  test('a folder that cannot be made is bad input', async () => {
+    await writeFile(path.join(folder, 'file'), '')
+    const { code, err } = await countersign(['init', path.join(folder, 'file/below')])
+    const where = path.join(folder, 'file/below')
+    expect([code, err]).toEqual([
+      2,
+      `countersign init: cannot write to ${where}: a part of it is a file\n`,
+    ])
+  })
+
+  test('what cannot be finished leaves no file and no folder', async () => {
+    await writeFile(path.join(folder, 'policies'), '')
+    expect((await init('--key')).code).toBe(2)
+    expect(await names()).toEqual(['policies'])
+    await rm(path.join(folder, 'policies'))
+    const deep = path.join(folder, 'new', 'x'.repeat(300))
+    expect((await countersign(['init', deep])).code).toBe(2)
+    expect(await names()).toEqual([])
+  })
+
+  test.runIf(process.platform === 'linux').each([
+    ['init', '/proc/nowhere'],
+    ['build', '--config', 'CONFIG', '--out', '/proc/nowhere'],
+    ['dev', '--config', 'CONFIG', '--state', '/proc/nowhere'],
+    [
+      'webhooks',
+      '--config',
+      'CONFIG',
+      '--cluster',
+      'my-cluster',
+      '--token-placeholder',
+      '--out',
+      '/proc/nowhere',
+    ],
+  ])('%s in a place where no folder can be made ends, and says so', async (...args) => {
+    await init()
+    const config = path.join(folder, 'countersign.yaml')
+    const given = args.map((arg) => (arg === 'CONFIG' ? config : arg))
+    const { code, err } = await countersign(given)
+    expect([code, err]).toEqual([2, expect.stringMatching(/no such file or folder$/m)])
+  })
+})

@@ -1,0 +1,95 @@
+import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { devLog } from '#cli/commands/dev/log.ts'
+import { print, printError } from '#cli/common/output.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { jsonLog } from '#functions/door/log.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { eventWith } from '#test/fakes/sink.ts'
+import { countersign, recorder } from '../harness.ts'
+import { streamOf } from './report-logs.ts'
+
+/** The API server accepts this as the name of an image. */
+const TEXT =
+  '::warning::Forged\n::error::a\r::error::b ##[error]c ##vso[task.d] \u001b[31m\u009b2J\u202e.'
+
+/** Expects the text to be there, without anything that a CI runner or a terminal obeys. */
+function expectText(output: string): void {
+  expect(output).toContain('Forged')
+  expect(output).not.toMatch(/^\s*::|##(vso)?\[/m)
+  expect(output.replaceAll(/\r?\n/g, '')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u)
+}
+
+describe('text from outside stays text', () => {
+  const event = eventWith({
+    status: 'fail',
+    action: 'deny',
+    verdict: 'deny',
+    time: `2026-11-30 (${TEXT})`,
+    cluster: TEXT,
+    policy: TEXT,
+    message: TEXT,
+    properties: { [TEXT]: TEXT },
+    images: [{ image: TEXT, verifiedBy: [TEXT] }],
+    reasons: [{ image: TEXT, attestor: TEXT, attestation: TEXT, reason: TEXT }],
+    resource: { ...eventWith().resource, name: TEXT },
+  })
+  const report = (format: string) =>
+    countersign(['report', '-o', format], { input: streamOf(JSON.stringify(event)) })
+
+  test.each(['text', 'json', 'csv', 'junit', 'sarif', 'policyreport', 'openreports', 'html'])(
+    'in report -o %s',
+    async (format) => expectText((await report(format)).out),
+  )
+
+  test.each(['json', 'policyreport'])('and keeps its value in report -o %s', async (format) => {
+    expect(parse((await report(format)).out).results[0].message).toBe(TEXT)
+  })
+
+  test('in the text of a command', () => {
+    const { io, ran } = recorder()
+    print(io, 'text', {}, () => `${TEXT}\n`)
+    expectText(ran.out)
+  })
+
+  test.each(['json', 'yaml'] as const)('in the %s of a command, with its value', (format) => {
+    const { io, ran } = recorder()
+    const data = { [TEXT]: TEXT, lines: 'a\n::b\n', list: ['::1', 'a##[b'] }
+    print(io, format, data, () => '')
+    expectText(ran.out)
+    expect(parse(ran.out)).toEqual(data)
+  })
+
+  test('in an error', () => {
+    const { io, ran } = recorder()
+    printError(io, 'countersign verify', new AdmissionError('REGISTRY_NOT_FOUND', TEXT))
+    expectText(ran.err)
+  })
+
+  test('in the log of dev', () => {
+    const { io, ran } = recorder()
+    const log = devLog(io, { policies: [] } as unknown as Deployment)
+    const policies = [{ policy: 'signed', status: 'failed-open', message: TEXT }]
+    log({ level: 'info', event: 'decision', name: TEXT, message: TEXT, policies })
+    expectText(ran.out)
+    expect(ran.out.trimEnd().split('\n')).toHaveLength(3)
+  })
+
+  test('in a line of the JSON log, with its value', () => {
+    const lines: string[] = []
+    jsonLog((line) => lines.push(line))({ level: 'info', event: 'decision', message: TEXT })
+    expect(lines).toEqual([expect.not.stringMatching(/##(vso)?\[|[\n\r]/)])
+    expect(JSON.parse(lines.join('')).message).toBe(TEXT)
+  })
+
+  test('in simulate', async () => {
+    const spec = { containers: [{ name: 'a', image: 'a', imagePullPolicy: TEXT }] }
+    const pod = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a' }, spec })
+    for (const format of ['text', 'json', 'yaml']) {
+      const { out } = await countersign(['simulate', '-f', '-', '-o', format], {
+        input: streamOf(pod),
+      })
+      expectText(out)
+    }
+  })
+})

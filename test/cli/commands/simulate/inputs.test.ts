@@ -1,0 +1,172 @@
+import { linkSync, symlinkSync } from 'node:fs'
+import { Readable } from 'node:stream'
+import { describe, expect, test } from 'vitest'
+import {
+  boundPolicy,
+  manifest,
+  POD,
+  webhooks,
+  yamlOf,
+} from '#test/shared/apiserver/input/manifests.ts'
+import { type Files, scratch } from './scratch.ts'
+
+const HOOKS = [webhooks('Mutating', { name: 'inject.example.com' })]
+const utf16 = (text: string) => Buffer.from(text, 'utf16le')
+
+describe('inputs', () => {
+  test.each([
+    ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${JSON.stringify(POD)}`)],
+    ['UTF-16 from PowerShell', utf16(`\ufeff${yamlOf(POD).replaceAll('\n', '\r\n')}`)],
+    ['big-endian UTF-16 without a mark', utf16(yamlOf(POD)).swap16()],
+  ])('standard input may be %s', async (_, bytes) => {
+    const { code, said } = await scratch({}).simulate('-f -', { input: Readable.from([bytes]) })
+    expect([code, said]).toEqual([0, expect.stringContaining('CREATE Pod default/web STDIN:1')])
+  })
+
+  test.each([
+    ['-f @pod -f @hooks', true],
+    ['-f @hooks -f @pod', false],
+  ])('%s is told that its webhooks come too late: %s', async (line, isTold) => {
+    const { said } = await scratch({ pod: [POD], hooks: HOOKS }).simulate(line)
+    expect(said.includes('do not judge the objects before them')).toBe(isTold)
+  })
+
+  test.each([
+    ['-f @pod @app', true],
+    ['-f @pod -f @app', false],
+    ['-f @pod --with @app', false],
+    ['-f @pod @dump @hooks', false],
+  ])('%s is told that a manifest was not submitted: %s', async (line, isTold) => {
+    const app = manifest('v1', 'ConfigMap', 'a')
+    const dump = [{ ...app, metadata: { name: 'a', uid: '1' } }, manifest('v1', 'Namespace', 'b')]
+    const { said } = await scratch({ pod: [POD], app: [app], dump, hooks: HOOKS }).simulate(line)
+    expect(/cluster: ConfigMap a \(app\).* Not submitted: 1 object/.test(said)).toBe(isTold)
+    expect(said.includes('Not submitted')).toBe(isTold)
+  })
+
+  test('a folder is read to its depth, without what is submitted or is no manifest', async () => {
+    const files = {
+      'pod.yaml': [POD],
+      'a/b/rule.yml': boundPolicy('pods', 'false'),
+      'values.yaml': 'replicas: 1',
+      'dump.txt': utf16(`\ufeff${yamlOf(...HOOKS)}`),
+      'notes.txt': 'nothing',
+      '.git/x.yaml': 'kind: [',
+    }
+    const { said } = await scratch(files).simulate('-f @pod.yaml --with @')
+    expect(said).toContain('Refused: CREATE Pod default/web, by ValidatingAdmissionPolicy rule')
+    expect(said).toContain('not manifests: values.yaml')
+    expect(said).toContain('read from a folder: dump.txt Refused')
+  })
+
+  test.each([
+    [
+      '--user alice --group dev',
+      "request.userInfo.username == 'alice' && request.userInfo.groups == ['dev', 'system:authenticated']",
+    ],
+    ['-n shop --dry-run', "request.namespace == 'shop' && request.dryRun"],
+    ['--dry-run=server', 'request.dryRun'],
+    ['--dry-run=none', '!request.dryRun'],
+    ['--old @pod', "request.operation == 'UPDATE'"],
+    ['--operation delete', "request.operation == 'DELETE' && request.name == 'web'"],
+    ['--all', "request.operation == 'DELETE' && !has(request.name)"],
+    ['--subresource exec --body {"command":["sh"]}', "object.command == ['sh']"],
+    ['--patch @patch', "object.metadata.labels.a == 'b'"],
+    [
+      '--patch [{"op":"add","path":"/metadata/labels","value":{"a":"c"}}]',
+      "object.metadata.labels.a == 'c'",
+    ],
+    ['--patch-type apply', "request.options.fieldManager == 'kubectl'"],
+  ])('%s reaches a policy', async (flags, holds) => {
+    const files = {
+      pod: [POD],
+      rule: boundPolicy('*/*', `!(${holds})`),
+      patch: 'metadata: {labels: {a: b}}',
+    }
+    const { code, said } = await scratch(files).simulate(`-f @pod @rule ${flags}`)
+    expect([code, said]).toEqual([1, expect.stringContaining('failed expression')])
+  })
+
+  test.each<[string, object, number, string]>([
+    ['', { ...POD, spek: {} }, 1, "the API server's decoding (pod:9)"],
+    ['--validate warn', { ...POD, spek: {} }, 0, 'Warnings - unknown field "spek"'],
+    [
+      '',
+      { ...POD, metadata: undefined },
+      1,
+      'The Pod "" is invalid: metadata.name: Required value',
+    ],
+    ['--patch-type apply', POD, 0, 'Admitted: CREATE Pod'],
+    ['--patch-type apply --old @pod', POD, 0, 'UPDATE Pod'],
+    ['', POD, 0, 'With --complete, what is not given does not exist.'],
+    ['--kubernetes v1.31.2-eks-1', POD, 0, 'Admitted'],
+    ['--kubernetes 1.99', POD, 0, 'Kubernetes 1.99 is taken for 1.'],
+    ['--validate=false', { ...POD, spek: {} }, 0, 'Admitted'],
+    ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
+    ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
+  ])('with %j the API server has its say on case %#', async (flags, object, code, text) => {
+    const ran = await scratch({ pod: [object] }).simulate(`-f @pod ${flags}`)
+    expect([ran.code, ran.said]).toEqual([code, expect.stringContaining(text)])
+  })
+})
+
+describe('an output', () => {
+  test.each([
+    ['simulate --no-project -f @app/pod.yaml --html @app/../app/pod.yaml', 'also an input'],
+    ['simulate --no-project -f @app --record @app/pod.yaml', 'also an input'],
+    ['simulate --no-project -f @app --html @linked/pod.yaml', 'also an input'],
+    ['simulate --no-project -f @app --html @twin', 'also an input'],
+    ['simulate --no-project -f @app --answers @answers --record @answers', 'also an input'],
+    ['simulate --no-project -f @app --html @app/new/a --record @linked/new/a', 'two outputs'],
+    ['playground --with @app --out @app/pod.yaml', 'also an input'],
+  ])('is refused in %s', async (line, reason) => {
+    const { run, at, read } = scratch({ 'app/pod.yaml': [POD], answers: '"*": allow' })
+    symlinkSync(at('app'), at('linked'))
+    linkSync(at('app/pod.yaml'), at('twin'))
+    expect(await run(line)).toMatchObject({ code: 2, said: expect.stringContaining(reason) })
+    expect(read('app/pod.yaml')).toBe(yamlOf(POD))
+  })
+
+  test('may replace the recording of an earlier run in a folder that is read', async () => {
+    const { simulate } = scratch({ 'pod.yaml': [POD] })
+    await simulate('-f @ --record @answers.yaml')
+    expect((await simulate('-f @ --record @answers.yaml')).code).toBe(0)
+  })
+})
+
+describe('bad input', () => {
+  test.each<[string, string, Files[string]?]>([
+    ['@missing', 'cannot read missing: no such file'],
+    ['-', 'STDIN is empty'],
+    ['- --old -', 'only once'],
+    ['@x', 'is not UTF-8 text', Uint8Array.of(97, 0xe9, 97)],
+    ['@x', 'x:2:1 key "a" occurs twice', 'a: 1\na: 2'],
+    ['@x', 'nested too deeply', `{"a":${'['.repeat(5000)}${']'.repeat(5000)}}`],
+    ['-f @x', 'x:2:7 no matches for kind "Widget"', [manifest('example.com/v1', 'Widget', 'a')]],
+    [
+      '@x',
+      'x:9:18 ValidatingWebhookConfiguration',
+      [webhooks('Validating', { name: 'a.b.c', sideEffects: 'Few' })],
+    ],
+    ['@x', 'differs from another of the same name', [webhooks('Mutating')]],
+    ['--answer inject=deny', 'no webhook is named inject; the closest is inject.example.com'],
+    ['--answer *=maybe', "expected a webhook's name, = and allow"],
+    ['--answers @x', 'x:1:1 no webhook is named other', 'other: allow'],
+    ['--service mesh/other=localhost:1', 'no webhook calls mesh/other'],
+    ['--service mesh/injector=http://localhost:1', 'expected namespace/name=https://'],
+    ['--operation GET', 'expected one of CREATE'],
+    ['--operation CONNECT', 'needs a --subresource'],
+    ['--operation CREATE --old @pod', 'a CREATE has no --old'],
+    ['--all --patch {}', 'a patch is an UPDATE'],
+    ['--patch-type json', 'needs --patch'],
+    ['--patch {"a":', '--patch:1:'],
+    ['--timeout soon', 'expected a duration'],
+    ['--kubernetes latest', 'expected a version'],
+    ['--bundles @', 'no function bundle at'],
+  ])('%s ends with: %s', async (flags, message, x = '') => {
+    const { code, out, said } = await scratch({ pod: [POD], hooks: HOOKS, x }).simulate(
+      `-f @pod @hooks ${flags}`,
+    )
+    expect([code, out, said]).toEqual([2, '', expect.stringContaining(message)])
+  })
+})

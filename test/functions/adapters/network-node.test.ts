@@ -1,0 +1,227 @@
+import { once } from 'node:events'
+import http, { type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http'
+import https from 'node:https'
+import type { Socket } from 'node:net'
+import { brotliCompressSync, createGzip, deflateSync, gzipSync } from 'node:zlib'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { bodyOf, closeServer, listenLocally, pour } from '#cli/emulators/loopback.ts'
+import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
+import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
+import { lendFetch, nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
+import { fromUtf8 } from '#shared/bytes.ts'
+import { IDLE_CONNECTION_FOR_WRITES_MS, IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
+import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
+import { discard, readResponseBody } from '#shared/registry/body.ts'
+import { networkCodeOf } from '#shared/registry/fetch.ts'
+
+const MAX_BYTES = 1_000_000
+
+async function serve(listener: RequestListener, tls?: DevCertificates) {
+  const server = tls === undefined ? http.createServer(listener) : https.createServer(tls, listener)
+  const sockets: Socket[] = []
+  const closings: Promise<unknown>[] = []
+  server.on('connection', (socket: Socket) => {
+    sockets.push(socket)
+    closings.push(new Promise((resolve) => socket.once('close', resolve)))
+  })
+  const port = await listenLocally(server)
+  onTestFinished(() => closeServer(server))
+  const url = `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}/`
+  return { server, url, sockets, allClosed: () => Promise.all(closings) }
+}
+
+async function textOf(answer: FetchResponse | Promise<FetchResponse>): Promise<string> {
+  const reader = { signal: new AbortController().signal, onBytes() {} }
+  return fromUtf8(await readResponseBody(await answer, MAX_BYTES, reader, 'body'))
+}
+
+const hello: RequestListener = (_, response) => response.setHeader('content-length', 5).end('hello')
+const packed =
+  (encoding: string, body: Buffer): RequestListener =>
+  (_, response) =>
+    response.writeHead(200, { 'content-encoding': encoding }).end(body)
+const raw =
+  (text: string): RequestListener =>
+  ({ socket }) =>
+    socket.end(text)
+const faultOf = (work: Promise<unknown>) => work.then(() => 'no fault', networkCodeOf)
+
+describe.each<[string, FetchPort]>([
+  ['the global fetch', fetch],
+  ['the fetch of Node', nodeFetch],
+])('%s', (_, send) => {
+  const long = 'x'.repeat(MAX_BYTES)
+  test.each<[string, RequestListener, string]>([
+    ['a plain body', hello, 'hello'],
+    ['a body of many chunks', (_, response) => response.end(long), long],
+    ['gzip', packed('gzip', gzipSync(long)), long],
+    ['deflate', packed('deflate', deflateSync('hello')), 'hello'],
+    ['two codings', packed('GZIP, br', brotliCompressSync(gzipSync('hello'))), 'hello'],
+    ['an unknown coding as it came', packed('other', Buffer.from('hello')), 'hello'],
+    ['an empty body that claims gzip', packed('gzip', Buffer.alloc(0)), ''],
+    ['a body that ends with its connection', raw('HTTP/1.0 200 OK\r\n\r\nhello'), 'hello'],
+    ['no body with a 204', (_, response) => response.writeHead(204).end(), ''],
+  ])('reads %s', async (_, listener, text) => {
+    expect(await textOf(send((await serve(listener)).url, {}))).toBe(text)
+  })
+
+  test.each<[string, RequestListener]>([
+    ['a body short of its length', raw('HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhello')],
+    [
+      'chunks without the last',
+      raw('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\nh\r\n'),
+    ],
+    ['gzip that is none', packed('gzip', Buffer.from('hello, world'))],
+    ['an answer that is not HTTP', raw('hello\r\n\r\n')],
+    ['a switch of protocols', raw('HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')],
+    ['no answer', ({ socket }) => socket.destroy()],
+  ])('fails on %s', async (_, listener) => {
+    await expect(textOf(send((await serve(listener)).url, {}))).rejects.toThrow(TypeError)
+  })
+
+  test('joins repeated headers, and follows no redirect', async () => {
+    const { url } = await serve(raw('HTTP/1.1 302 Found\r\nLocation: /a\r\nlocation: /b\r\n\r\n'))
+    const { status, headers } = await send(url, { redirect: 'manual' })
+    expect([status, headers.get('location'), headers.get('link')]).toEqual([302, '/a, /b', null])
+  })
+
+  test('names a refused connection and an unknown authority by their codes', async () => {
+    const gone = await serve(hello)
+    await closeServer(gone.server)
+    expect(await faultOf(send(gone.url, {}))).toBe(' (ECONNREFUSED)')
+    const { url } = await serve(hello, await createDevCertificates({ hosts: ['127.0.0.1'] }))
+    expect(await faultOf(send(url, {}))).toBe(' (SELF_SIGNED_CERT_IN_CHAIN)')
+  })
+
+  test('sends nothing to a URL with a login', async () => {
+    const { url, sockets } = await serve(hello)
+    await expect(send(url.replace('//', '//a:b@'), {})).rejects.toThrow(TypeError)
+    expect(sockets).toEqual([])
+  })
+})
+
+describe('the fetch of Node', () => {
+  test.each<[string, RequestListener]>([
+    ['gzip that is cut off', packed('gzip', gzipSync('hello').subarray(0, -4))],
+    ['six codings', packed(Array(6).fill('gzip').join(), gzipSync('hello'))],
+  ])('fails on %s', async (_, listener) => {
+    await expect(textOf(nodeFetch((await serve(listener)).url, {}))).rejects.toThrow(TypeError)
+  })
+
+  test.each<[string, FetchInit, object]>([
+    ['its name', {}, { 'user-agent': 'countersign', accept: '*/*', 'accept-encoding': 'gzip' }],
+    [
+      'a range uncompressed',
+      { headers: { Range: 'bytes=0-1' } },
+      { 'accept-encoding': 'identity' },
+    ],
+    [
+      'a body with its own length, to the host of the URL',
+      { method: 'POST', body: 'é', headers: { 'Content-Length': '1', Host: 'other' } },
+      { body: 'é', 'content-length': '2', host: expect.stringContaining('127.0.0.1:') },
+    ],
+  ])('sends %s', async (_, init, seen) => {
+    const { url } = await serve(async (request, response) => {
+      response.end(JSON.stringify({ ...request.headers, body: String(await bodyOf(request)) }))
+    })
+    expect(JSON.parse(await textOf(nodeFetch(url, init)))).toMatchObject(seen)
+  })
+
+  test('uses one connection for a body that is read, a HEAD and a body that is discarded', async () => {
+    const { url, sockets } = await serve(hello)
+    await textOf(nodeFetch(url, {}))
+    await nodeFetch(url, { method: 'HEAD' })
+    discard(await nodeFetch(url, {}))
+    await new Promise(setImmediate)
+    await textOf(nodeFetch(url, {}))
+    expect(sockets.length).toBe(1)
+  })
+
+  test.each([
+    ['GET', IDLE_CONNECTION_MS - 1, 1],
+    ['GET', IDLE_CONNECTION_MS, 2],
+    ['POST', IDLE_CONNECTION_FOR_WRITES_MS - 1, 1],
+    ['POST', IDLE_CONNECTION_FOR_WRITES_MS, 2],
+  ])('a %s after a freeze of %i ms makes it %i connections', async (method, frozenMs, count) => {
+    const { url, sockets } = await serve(hello)
+    let now = 0
+    const send = createNodeFetch({ now: () => now })
+    await textOf(send(url, {}))
+    now += frozenMs
+    await textOf(send(url, { method }))
+    expect(sockets.length).toBe(count)
+  })
+
+  test.each([
+    ['a GET is repeated on a new one', 'GET', false, 'no fault', 2],
+    ['a GET is repeated only once', 'GET', true, ' (ECONNRESET)', 2],
+    ['a POST is not repeated', 'POST', false, ' (ECONNRESET)', 1],
+  ])('when the kept connections are dead, %s', async (_, method, isDown, fault, tries) => {
+    let dead: Socket[] = []
+    let asked = 0
+    const { url, sockets } = await serve((request, response) => {
+      if (dead.length > 0) asked++
+      if (dead.includes(request.socket) || (isDown && asked > 0)) request.socket.resetAndDestroy()
+      else response.end('hello')
+    })
+    const send = createNodeFetch()
+    await Promise.all([1, 2, 3].map(() => textOf(send(url, {}))))
+    dead = [...sockets]
+    expect([await faultOf(textOf(send(url, { method }))), asked]).toEqual([fault, tries])
+  })
+
+  test.each<[string, RequestListener]>([
+    ['an endless body', (_, response) => pour(response)],
+    [
+      'a body that unpacks without end',
+      (_, response) => {
+        const gzip = createGzip()
+        gzip.pipe(response.writeHead(200, { 'content-encoding': 'gzip' }))
+        response.on('close', () => gzip.destroy())
+        pour(gzip as unknown as ServerResponse)
+      },
+    ],
+  ])('hangs up on %s at the bound', async (_, listener) => {
+    const { url, allClosed } = await serve(listener)
+    await expect(textOf(nodeFetch(url, {}))).rejects.toThrow(`more than ${MAX_BYTES} bytes`)
+    await allClosed()
+  })
+
+  test.each(['before the call', 'before the answer', 'within the body'])(
+    'an abort %s gives its reason and leaves no connection',
+    async (when) => {
+      const { server, url, allClosed } = await serve(() => undefined)
+      const ending = new AbortController()
+      const reason = new Error('over')
+      if (when === 'before the call') ending.abort(reason)
+      const answer = nodeFetch(url, { signal: ending.signal })
+      const ended = textOf(answer).catch((thrown: unknown) => thrown)
+      if (when !== 'before the call') {
+        const [, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse]
+        if (when === 'within the body' && response.write('hel')) await answer
+        ending.abort(reason)
+      }
+      expect(await ended).toBe(reason)
+      await allClosed()
+    },
+  )
+
+  test('a CA is trusted by its own fetch alone, which keeps its connection', async () => {
+    const create = () => createDevCertificates({ hosts: ['127.0.0.1'] })
+    const [own, other] = await Promise.all([create(), create()])
+    const { url, sockets } = await serve(hello, own)
+    for (const _ of [1, 2])
+      expect(await textOf((await trustingFetch(own.ca))(url, {}))).toBe('hello')
+    expect(sockets.length).toBe(1)
+    await expect((await trustingFetch(other.ca))(url, {})).rejects.toThrow('fetch failed')
+    await expect(nodeFetch(url, {})).rejects.toThrow('fetch failed')
+  })
+
+  test('gives way to a fetch that is lent, until that is taken back', async () => {
+    const { url } = await serve(hello)
+    lendFetch(async () => new Response('lent'))
+    const lent = nodeFetch(url, {})
+    lendFetch(undefined)
+    expect([await textOf(lent), await textOf(nodeFetch(url, {}))]).toEqual(['lent', 'hello'])
+  })
+})
