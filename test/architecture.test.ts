@@ -18,7 +18,7 @@ const SINGLE_IMPORTER = ['@aws-sdk/client-kms', 'esbuild']
 const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
 
 /** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is loaded by a function only when a policy parses YAML. */
-const SHARED_PACKAGES = ['@noble/hashes', 'p-limit', 'yaml']
+const SHARED_PACKAGES = ['@noble/hashes', 'diff', 'p-limit', 'yaml']
 
 /** Other implementations of CEL and RE2, there to be asked and to be measured beside ours. */
 const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js']

@@ -4,9 +4,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
+import { MAX_DIFF_EDITS } from '#shared/limits/fixes.ts'
 import { unifiedDiff } from '#shared/scan/fix/diff.ts'
 
 const MANY = ['a\nb\nc\n---\n'.repeat(600), 'a\nb\nnew\nc\n---\n'.repeat(600)] as const
+const TOO_MANY = [
+  `${'a\n'.repeat(MAX_DIFF_EDITS)}z`,
+  `${'a\nb\r\n'.repeat(MAX_DIFF_EDITS)}y`,
+] as const
 
 test('equal texts have no diff', () => {
   expect(unifiedDiff('app.yaml', 'a\n', 'a\n')).toBe('')
@@ -26,6 +31,18 @@ test('many changes in a repetitive file show as no more than they are', () => {
   ).toEqual(Array(600).fill('+new'))
 })
 
+test('past the limit on edits, one hunk replaces the whole file', () => {
+  const diff = unifiedDiff('app.yaml', ...TOO_MANY)
+  expect(diff.match(/^@@.*/gm)).toEqual([
+    `@@ -1,${MAX_DIFF_EDITS + 1} +1,${2 * MAX_DIFF_EDITS + 1} @@`,
+  ])
+  expect(diff).not.toMatch(/^ /m)
+})
+
+test('a tab ends a name with spaces, as patch needs it', () => {
+  expect(unifiedDiff('my app', 'a\n', 'b\n')).toMatch(/^--- a\/my app\t\n\+\+\+ b\/my app\t\n@@/)
+})
+
 test('git applies the diffs, whatever the names and line ends', () => {
   const folder = mkdtempSync(join(tmpdir(), 'diff-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -35,7 +52,7 @@ test('git applies the diffs, whatever the names and line ends', () => {
     size: 'max',
   })
   const names = ['app', 'my app', 'é', 'a"b\tc']
-  const files = [MANY, ...fc.sample(fc.tuple(text, text), { seed: 1, numRuns: 60 })].map(
+  const files = [MANY, TOO_MANY, ...fc.sample(fc.tuple(text, text), { seed: 1, numRuns: 60 })].map(
     ([before, after], index) => ({ name: `${names[index % names.length]}${index}`, before, after }),
   )
   for (const { name, before } of files) writeFileSync(join(folder, name), before)
