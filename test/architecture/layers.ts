@@ -11,7 +11,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/engine': 'host-calls < * existing hand-over messages',
   'shared/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
-  'shared/scan': '* < read blame memo images waivers < cluster < judge < fix reports',
+  'shared/scan': '* < read blame images waivers < cluster < judge < fix reports',
   functions: 'deployment < adapters < door events < policy-bundle < apps < runtimes',
   cli: 'files < config < signing < emulators < pages module < common commands < *',
 }

@@ -12,7 +12,7 @@ import { aggregate, type FieldError } from '../status.ts'
 import type { ExpressionTrace } from '../trace.ts'
 import { activationOf, type ExpressionInput } from './activation.ts'
 import { type AdmissionExpression, admissionEnvironment, compileExpression } from './compile.ts'
-import { Evaluator, type GroupEvaluator, placesOf } from './evaluate.ts'
+import { Evaluator, placesOf } from './evaluate.ts'
 
 export interface ConditionsVerdict {
   outcome: 'match' | 'no-match' | 'error'
@@ -31,10 +31,7 @@ export interface CompiledConditions {
     context: ChainContext,
   ): ConditionsVerdict & { expressions: ExpressionTrace[] }
   /** For a policy, whose evaluator goes on to its other expressions. */
-  evaluateWith(
-    evaluator: GroupEvaluator,
-    input: Omit<ExpressionInput, 'namespace'>,
-  ): ConditionsVerdict
+  evaluateWith(evaluator: Evaluator, input: Omit<ExpressionInput, 'namespace'>): ConditionsVerdict
 }
 
 interface Options {

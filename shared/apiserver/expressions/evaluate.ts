@@ -35,9 +35,6 @@ const CYCLE = {
   pending: false,
 } as const
 
-/** What a policy needs to evaluate its groups of expressions. */
-export type GroupEvaluator = Pick<Evaluator, 'group'>
-
 /** Evaluates the expressions of one step of the trace, and keeps their values and costs. */
 export class Evaluator {
   readonly traces: ExpressionTrace[] = []

@@ -5,7 +5,7 @@ import { CelError, type CelResult } from '../../cel/values.ts'
 import { MAX_POLICY_MESSAGE_BYTES } from '../../limits/admission-policy.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import { activationOf, type ExpressionInput } from '../expressions/activation.ts'
-import type { GroupEvaluator } from '../expressions/evaluate.ts'
+import type { Evaluator } from '../expressions/evaluate.ts'
 import type { BoundPolicy, PolicyBinding } from './bind.ts'
 import type { PolicyPrograms } from './compile.ts'
 
@@ -33,7 +33,7 @@ export interface PolicyFindings {
 export function validate(
   programs: PolicyPrograms,
   input: ExpressionInput,
-  evaluator: GroupEvaluator,
+  evaluator: Evaluator,
 ): PolicyFindings {
   const { outcome, message } = programs.conditions.evaluateWith(evaluator, input)
   if (outcome === 'no-match') return { unmet: message, failures: [], annotations: [] }
@@ -88,7 +88,7 @@ function withAnnotations(
   failures: PolicyFailure[],
   programs: PolicyPrograms,
   activation: Activation,
-  evaluator: GroupEvaluator,
+  evaluator: Evaluator,
 ): PolicyFindings {
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const results = evaluator.group(programs.annotations, activation, budget)

@@ -9,8 +9,6 @@ import { namespaceDoubt } from './guesses.ts'
 export interface DoubtingContext extends ChainContext {
   /** Keeps the first reason to distrust what is being evaluated. */
   doubt(text: string): void
-  /** How many there were so far. */
-  doubts: number
   /** That reason, if there was one since the last call. */
   takeDoubt(): string | undefined
 }
@@ -24,11 +22,9 @@ export function doubtingContext(cluster: ClusterState, now: number): DoubtingCon
   let spent = 0
   const doubt = (text: string) => {
     first ??= text
-    context.doubts++
   }
-  const context: DoubtingContext = Object.assign(pastContext(cluster, now), {
+  return Object.assign(pastContext(cluster, now), {
     isTraced: false,
-    doubts: 0,
     doubt,
     takeDoubt() {
       const taken = first
@@ -49,5 +45,4 @@ export function doubtingContext(cluster: ClusterState, now: number): DoubtingCon
       throw new StatusError({ code: 504, reason: 'Timeout', message })
     },
   })
-  return context
 }

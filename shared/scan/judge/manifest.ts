@@ -7,7 +7,6 @@ import type { ChainRequest } from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
 import { asWritten } from '../blame/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
-import { ResultMemo } from '../memo/results.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FaultyField } from '../report.ts'
 import { doubtingContext } from './context.ts'
@@ -44,7 +43,6 @@ export class ManifestJudge {
   readonly #server: ScanServer
   readonly #settings: JudgeSettings
   readonly #selector: PolicySelector
-  readonly #memo = new ResultMemo()
   readonly #names: ReadonlySet<string>
 
   constructor(cluster: ScanCluster, server: ScanServer, settings: JudgeSettings) {
@@ -117,7 +115,7 @@ export class ManifestJudge {
     const { invocations, settled } = this.#selector.select(guarded, served.isOldKnown, context)
     const due = invocations.filter(({ policy }) => asks(policy.name))
     const matched = settled.filter(({ policy }) => asks(policy))
-    const judge = new PolicyJudge(guarded, written, context, this.#memo)
+    const judge = new PolicyJudge(guarded, written, context)
     try {
       for (const invocation of due) for (const each of judge.judge(invocation)) hear(each)
     } catch (thrown) {

@@ -16,9 +16,6 @@ import { convertedTo } from '../../apiserver/review.ts'
 import type { JsonObject } from '../../json.ts'
 import { faultyFields } from '../blame/fields.ts'
 import { asWritten } from '../blame/written.ts'
-import { RememberingEvaluator } from '../memo/evaluator.ts'
-import type { ReadSubject } from '../memo/reads.ts'
-import type { ResultMemo } from '../memo/results.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
 import type { DoubtingContext } from './context.ts'
 import { findingOf } from './finding.ts'
@@ -29,17 +26,8 @@ export class PolicyJudge {
   readonly #request: RequestAttributes
   readonly #written: JsonObject
   readonly #context: DoubtingContext
-  readonly #memo: ResultMemo
-  readonly #subject: ReadSubject & { context: DoubtingContext }
 
-  constructor(
-    request: RequestAttributes,
-    written: JsonObject,
-    context: DoubtingContext,
-    memo: ResultMemo,
-  ) {
-    this.#memo = memo
-    this.#subject = { objects: { object: request.object, oldObject: request.oldObject }, context }
+  constructor(request: RequestAttributes, written: JsonObject, context: DoubtingContext) {
     this.#request = request
     this.#written = written
     this.#context = context
@@ -55,14 +43,7 @@ export class PolicyJudge {
     if (unconverted !== undefined)
       return [findingOf(label, 'unknown', 'matchConstraints', unconverted)]
     const input = { matched, request, params, namespace: this.#namespace }
-    const evaluator = this.#evaluator(invocation)
-    const found = validate(
-      policy.programs,
-      input,
-      request === this.#request
-        ? new RememberingEvaluator(evaluator, this.#memo, this.#subject)
-        : evaluator,
-    )
+    const found = validate(policy.programs, input, this.#evaluator(invocation))
     const doubt = context.takeDoubt()
     if (doubt === undefined) return this.#verdicts(invocation, found, input)
     const unknown = this.#undecided(invocation, input)

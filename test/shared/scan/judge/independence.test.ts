@@ -30,7 +30,7 @@ const definition = {
 const thing = (spec: string, namespace = 'default') =>
   `{"apiVersion": "example.test/v1", "kind": "Thing", "metadata": {"name": "t", "namespace": "${namespace}"}, "spec": ${spec}}`
 
-/** Three objects that look alike get a result remembered and reused. The fourth must not get it. */
+/** Scans objects of two sorts in one run. Policies and their programs are shared between them. */
 async function verdicts(alike: string, other: string, rules: object[], more?: Partial<ScanInput>) {
   const texts = [alike, alike, alike, other, other, other, alike]
   const files = Object.fromEntries(texts.map((text, index) => [`${index}.yaml`, text]))
@@ -123,7 +123,7 @@ describe('an object does not get the result of earlier ones that differ in', () 
   })
 })
 
-test('a remembered result takes as much of the budget as its evaluation did', async () => {
+test('validations and their messages share one budget for each object', async () => {
   const costly = `${numbers(139, 0)}.all(i, !object.spec.a.matches(object.spec.b))`
   const validations = Array(6).fill({ expression: costly, messageExpression: `string(${costly})` })
   const rule = policy('p', [], { validations })
