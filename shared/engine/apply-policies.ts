@@ -1,10 +1,8 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type Applied, applyConditions } from './evaluation.ts'
-import type { Inquiry } from './host-calls/inquiry.ts'
 import { learnNamespace } from './host-calls/namespace.ts'
-import type { Isolate } from './isolate.ts'
-import type { EngineCall } from './types.ts'
+import type { EngineRun } from './isolate.ts'
 
 /**
  * Applies match conditions and exceptions to the selected policies, reading the request's namespace
@@ -13,12 +11,10 @@ import type { EngineCall } from './types.ts'
 export async function applyPolicies(
   selected: readonly PreparedPolicy[],
   view: RequestView,
-  call: EngineCall,
-  { options }: Isolate,
-  inquiry: Inquiry,
+  { call, isolate, inquiry }: EngineRun,
 ): Promise<Applied> {
   await learnNamespace(selected, view, inquiry, 'match')
-  const applied = applyConditions(selected, view, options.now, call.exceptions)
+  const applied = applyConditions(selected, view, isolate.options.now, call.exceptions)
   await learnNamespace(applied.policies, view, inquiry, 'evaluation')
   return applied
 }

@@ -94,7 +94,7 @@ async function findingsOf(
   inquiry: Inquiry,
 ): Promise<Finding[]> {
   const selected = await isolate.select(view.request, call)
-  const applied = await applyPolicies(selected, view, call, isolate, inquiry)
+  const applied = await applyPolicies(selected, view, { call, isolate, inquiry })
   const { policies, exemptions, findings } = applied
   const ledger = new CallLedger(new FactSet(), { isSealed: () => false })
   const evaluated = await evaluateAll(policies, view, { ledger, inquiry, exemptions })

@@ -2,7 +2,7 @@ import { pinPatches } from '../image/pin.ts'
 import { withDigest } from '../image/reference.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import { type RequestView, viewOf } from '../policy/request-view.ts'
+import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { Fact } from '../seal/types.ts'
@@ -14,10 +14,10 @@ import {
   groupByTag,
   type Pin,
   type Pinning,
+  patchView,
   planPins,
   resolvePins,
   selectKeepingTags,
-  withPatches,
 } from './pinning.ts'
 
 /**
@@ -65,7 +65,7 @@ export async function evaluateAsPinned(
   view: RequestView,
   run: EngineRun,
   { facts, ledger }: { facts: FactSet; ledger: CallLedger },
-): Promise<Finding[]> {
+): Promise<{ findings: Finding[]; view: RequestView }> {
   const { policies, exemptions } = applied
   const { inquiry } = run
   const keeping = await selectKeepingTags(policies, view, run)
@@ -73,15 +73,15 @@ export async function evaluateAsPinned(
   const sealed = readSealedDigests(facts)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const { digests, failures } = await resolvePins(unsealed, inquiry)
-  const pinned = withPatches(view.request, pinPatches(pins, new Map([...sealed, ...digests])))
-  const pinnedView = pinned === view.request ? view : viewOf(pinned, view)
+  const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
   const demanding = selectDemandingDigests(policies, keeping)
   const others = policies.filter((each) => !demanding.includes(each))
   const options = { ledger, inquiry, exemptions }
-  return [
+  const findings = [
     ...withPinningFailures(await evaluateAll(others, pinnedView, options), failures),
     ...(await evaluateAll(demanding, view, options)),
   ]
+  return { findings, view: pinnedView }
 }
 
 /**

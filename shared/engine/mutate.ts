@@ -12,14 +12,13 @@ import {
   type OutcomeAnnotations,
   SEAL_ANNOTATION,
 } from '../seal/annotation.ts'
+import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
+import { withEarlierWebhooks } from '../seal/record.ts'
 import { applyPolicies } from './apply-policies.ts'
-import { evaluateAll } from './evaluation.ts'
+import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import { warnOfMovedTags } from './existing/moved-tags.ts'
 import { addsNoImage, keepDigests, restoreDigests } from './existing/unchanged.ts'
-import { lastingHandOver, openHandOver } from './hand-over/open.ts'
-import { withEarlierWebhooks } from './hand-over/record.ts'
-import { sealFindings } from './hand-over/seal.ts'
 import { CallLedger } from './host-calls/ledger.ts'
 import type { EngineRun, Isolate } from './isolate.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
@@ -27,15 +26,18 @@ import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { toRecord, toResults, unpinnedWarnings, warningsOf } from './messages/reporting.ts'
 import {
+  type Pin,
+  type Pinning,
+  patchView,
   planPins,
   policiesToPin,
   resolvePins,
   selectKeepingTags,
-  withPatches,
   writePins,
 } from './pinning.ts'
 import { requireEvidence } from './required.ts'
-import type { Engine, EngineCall, EngineDecision } from './types.ts'
+import { type Sealed, sealFindings } from './sealing.ts'
+import type { Engine, EngineDecision } from './types.ts'
 
 /**
  * The mutate phase: pins digests, evaluates the policies on the pinned object and seals what that
@@ -49,7 +51,7 @@ export function createMutate(isolate: Isolate): Engine['mutate'] {
   return async (request, call) => {
     try {
       return request.object !== null && isPatchable(request)
-        ? await mutate(request, call, isolate)
+        ? await mutate(viewOf(request), { call, isolate, inquiry: isolate.inquiryFor(call) })
         : admitted()
     } catch (thrown) {
       return unmutated(request, toAdmissionError(thrown, 'mutating'))
@@ -57,21 +59,15 @@ export function createMutate(isolate: Isolate): Engine['mutate'] {
   }
 }
 
-async function mutate(
-  sent: AdmissionRequest,
-  call: EngineCall,
-  isolate: Isolate,
-): Promise<EngineDecision> {
-  const run = { call, isolate, inquiry: isolate.inquiryFor(call) }
-  const first = viewOf(sent)
-  const kept = await keepDigests(first, run)
+/** Writes stored digests back, and asks about their tags while the rest of the phase runs. */
+async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision> {
+  const kept = await keepDigests(sent, run)
+  if (kept.length === 0) return pinAndSeal(sent, run)
   const restored = restoreDigests(kept)
-  const request = withPatches(sent, restored)
   const [decision, warnings] = await Promise.all([
-    pinAndSeal(request === sent ? first : viewOf(request, first), run),
+    pinAndSeal(patchView(sent, restored), run),
     warnOfMovedTags(kept, run),
   ])
-  if (kept.length === 0) return decision
   return {
     ...decision,
     patch: [...restored, ...decision.patch],
@@ -80,55 +76,113 @@ async function mutate(
   }
 }
 
-async function pinAndSeal(original: RequestView, run: EngineRun): Promise<EngineDecision> {
-  const { request } = original
-  const { call, isolate, inquiry } = run
-  const { options } = isolate
-  if (await addsNoImage(original, run)) return unchanged(request)
-  const matching = await isolate.select(request, call)
-  const selected = await policiesToPin(matching, original, run)
-  if (selected.length === 0 && matching.length > 0) return admitted()
-  const applied = await applyPolicies(selected, original, call, isolate, inquiry)
-  const opened = await withEarlierWebhooks(await openHandOver(request, call, options), request)
-  inquiry.noteSilence(opened.seal)
-  const handOver = lastingHandOver(opened, options.now(), options.outcomes.lifetimeMs)
-  const pins = planPins(applied, original, await selectKeepingTags(applied.policies, original, run))
-  const pinning = await resolvePins(pins, inquiry)
-  const written = writePins(pins, pinning.digests)
-  const pinned = withPatches(
-    request,
-    pinPatches(pins, withSealedDigests(pins, pinning, handOver.facts)),
+async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {
+  if (await addsNoImage(view, run)) return keepAnnotations(view.request)
+  const matched = await matchPolicies(view, run)
+  if (matched === undefined) return admitted()
+  const incoming = await openEarlierSeal(view.request, run)
+  const pinned = await pinTags(matched, view, incoming, run)
+  const evaluation = await evaluatePolicies(matched, pinned, incoming, run)
+  const sealed = await sealFacts(evaluation, pinned, incoming, run)
+  return respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
+}
+
+/** Undefined if every policy that matches leaves the object to the judgement of its Pods. */
+async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied | undefined> {
+  const matching = await run.isolate.select(view.request, run.call)
+  const selected = await policiesToPin(matching, view, run)
+  if (selected.length === 0 && matching.length > 0) return undefined
+  return applyPolicies(selected, view, run)
+}
+
+/** Opens the seal that an earlier webhook of this request, or an earlier request, has left. */
+async function openEarlierSeal(
+  request: AdmissionRequest,
+  { call, isolate: { options }, inquiry }: EngineRun,
+): Promise<IncomingSeal> {
+  const seal = await withEarlierWebhooks(await openIncomingSeal(request, call, options), request)
+  inquiry.noteSilence(seal.opened)
+  return dropIfAging(seal, options.now(), options.outcomes.lifetimeMs)
+}
+
+interface Pinned extends Pinning {
+  pins: readonly Pin[]
+  /** The object with all digests, those that are not written included. */
+  view: RequestView
+}
+
+async function pinTags(
+  matched: Applied,
+  view: RequestView,
+  { facts }: IncomingSeal,
+  run: EngineRun,
+): Promise<Pinned> {
+  const pins = planPins(matched, view, await selectKeepingTags(matched.policies, view, run))
+  const pinning = await resolvePins(pins, run.inquiry)
+  const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
+  return { ...pinning, pins, view: patchView(view, patches) }
+}
+
+interface Evaluation {
+  findings: readonly Finding[]
+  ledger: CallLedger
+}
+
+async function evaluatePolicies(
+  { policies, exemptions, findings: settled }: Applied,
+  { view, failures }: Pinned,
+  incoming: IncomingSeal,
+  { isolate, inquiry }: EngineRun,
+): Promise<Evaluation> {
+  const ledger = new CallLedger(incoming.facts, { isSealed: () => false })
+  const evaluated = await evaluateAll(policies, view, { ledger, inquiry, exemptions })
+  const found = requireEvidence([...settled, ...evaluated], view, ledger)
+  const explained = withPinningFailures(
+    withDecidingReasons(found, { view, ledger, exemptions }),
+    failures,
   )
-  const ledger = new CallLedger(handOver.facts, { isSealed: () => false })
-  // With nothing to pin it is the same object, and its images are known already.
-  const view = pinned === request ? original : viewOf(pinned, original)
-  const { exemptions } = applied
-  const evaluated = await evaluateAll(applied.policies, view, { ledger, inquiry, exemptions })
-  const found = requireEvidence([...applied.findings, ...evaluated], view, ledger)
-  const findings = withFirstOutageMessage(
-    opened,
-    withPinningFailures(withDecidingReasons(found, { view, ledger, exemptions }), pinning.failures),
-    options,
-  )
-  const { silent } = inquiry
-  const sealed = await sealFindings(findings, pinned, call, {
+  return { findings: withFirstOutageMessage(incoming, explained, isolate.options), ledger }
+}
+
+function sealFacts(
+  { findings, ledger }: Evaluation,
+  { view, pins, digests }: Pinned,
+  incoming: IncomingSeal,
+  { call, isolate, inquiry: { silent } }: EngineRun,
+): Promise<Sealed> {
+  const tags = toTagFacts(pins, digests)
+  return sealFindings(findings, view.request, call, {
     ledger,
-    handOver,
+    incoming,
     silent,
-    tags: toTagFacts(pins, pinning.digests),
-    ...options,
+    tags,
+    ...isolate.options,
   })
+}
+
+interface Results {
+  pinned: Pinned
+  findings: readonly Finding[]
+  sealed: Sealed
+  incoming: IncomingSeal
+}
+
+function respond(
+  { pinned, findings, sealed, incoming }: Results,
+  { isolate, inquiry }: EngineRun,
+): EngineDecision {
+  const written = writePins(pinned.pins, pinned.digests)
   const decision = admitted({
-    patch: [...written, ...annotationsOn(pinned, sealed.annotations)],
+    patch: [...written, ...annotationsOn(pinned.view.request, sealed.annotations)],
     warnings: [
-      ...unpinnedWarnings(pinning.failures, findings),
+      ...unpinnedWarnings(pinned.failures, findings),
       // Deny policies are reported by validate, their warnings included.
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,
       // Under `deny` validate verifies nothing itself, so only this phase knows the reasons.
-      ...(options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
+      ...(isolate.options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
     ],
-    record: Object.assign(toRecord(findings, { inquiry, seal: handOver.use }), {
+    record: Object.assign(toRecord(findings, { inquiry, seal: incoming.use }), {
       pinned: written.length,
       sealed:
         sealed.fault === undefined ? sealed.annotations.seal !== undefined : sealed.fault.message,
@@ -141,7 +195,7 @@ async function pinAndSeal(original: RequestView, run: EngineRun): Promise<Engine
  * An UPDATE without a new image keeps the old object's annotations. Otherwise re-applying a
  * manifest would change the object, and controllers that copy annotations would loop.
  */
-function unchanged(request: AdmissionRequest): EngineDecision {
+function keepAnnotations(request: AdmissionRequest): EngineDecision {
   const annotations = {
     outcomes: annotationOf(request.oldObject, OUTCOMES_ANNOTATION),
     seal: annotationOf(request.oldObject, SEAL_ANNOTATION),

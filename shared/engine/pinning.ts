@@ -6,7 +6,7 @@ import { podTemplateOf } from '../image/extract.ts'
 import { pinPatches } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import type { RequestView } from '../policy/request-view.ts'
+import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { Applied } from './evaluation.ts'
@@ -173,4 +173,9 @@ export function withPatches(
 ): AdmissionRequest {
   if (request.object === null || patches.length === 0) return request
   return { ...request, object: applyPatch(request.object, patches) }
+}
+
+/** The view of the patched request. Without a patch it is the same one, whose images are known already. */
+export function patchView(view: RequestView, patches: readonly JsonPatchOperation[]): RequestView {
+  return patches.length === 0 ? view : viewOf(withPatches(view.request, patches), view)
 }

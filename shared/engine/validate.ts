@@ -1,27 +1,25 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { isPatchable } from '../admission/patchable.ts'
 import { denied } from '../admission/response.ts'
-import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
-import { isPinned } from '../image/pin.ts'
 import { lazy } from '../lazy.ts'
 import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, viewOf } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
+import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { applyPolicies } from './apply-policies.ts'
-import { type Applied, evaluateAll } from './evaluation.ts'
-import {
-  emptyHandOver,
-  isHandedOver,
-  openHandOver,
-  strictRefusal,
-  unevaluated,
-} from './hand-over/open.ts'
+import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { CallLedger } from './host-calls/ledger.ts'
 import type { EngineRun, Isolate } from './isolate.ts'
+import {
+  canBeSealed,
+  canCarrySeal,
+  checkOutcomesAnnotation,
+  failUnevaluated,
+} from './on-missing.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
-import type { Engine, EngineCall, EngineDecision } from './types.ts'
+import type { Engine, EngineDecision } from './types.ts'
 import { unvalidated, verdictOn } from './verdict.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
@@ -35,87 +33,121 @@ const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 export function createValidate(isolate: Isolate): Engine['validate'] {
   return async (request, call) => {
     try {
-      return await validate(request, call, isolate)
+      return await validate(viewOf(request), { call, isolate, inquiry: isolate.inquiryFor(call) })
     } catch (thrown) {
       return unvalidated(toAdmissionError(thrown, 'validating'))
     }
   }
 }
 
-async function validate(
-  request: AdmissionRequest,
-  call: EngineCall,
-  isolate: Isolate,
-): Promise<EngineDecision> {
-  const run = { call, isolate, inquiry: isolate.inquiryFor(call) }
-  const view = viewOf(request)
-  const selected = await isolate.select(request, call)
-  const isNew = await bringsImages(selected, view)
-  const concerned = await policiesToJudge(selected, view, { ...run, isNew })
-  const decision = await judge(view, run, { selected, concerned, isNew })
-  if (!isNew || !isEmptyReplicaSet(request) || isControllerOwned(request)) return decision
-  const skipped = selected.filter((each) => !concerned.includes(each))
-  return { ...decision, warnings: [...decision.warnings, ...warnOfSkipped(skipped, view)] }
+async function validate(view: RequestView, run: EngineRun): Promise<EngineDecision> {
+  const matched = await matchPolicies(view, run)
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
+  if (refusal) return denied(refusal)
+  const seal = await openSeal(matched, view, run)
+  const evaluation = await evaluatePolicies(matched, view, seal, run)
+  const explained = await explainFailures(evaluation, view, seal, run)
+  const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
+  const decision = verdictOn(findings, run.inquiry, seal.use)
+  return { ...decision, warnings: [...decision.warnings, ...warnOfSkipped(matched, view)] }
 }
 
-/** The policies whose constraints match a request, and those of them that have to judge it. */
-interface Selection {
-  selected: readonly PreparedPolicy[]
-  concerned: readonly PreparedPolicy[]
+interface Matched extends Applied {
+  /** The policies whose constraints match, but which do not have to judge this request. */
+  skipped: readonly PreparedPolicy[]
   /** The request brings in an image. */
   isNew: boolean
+  /** Only the seal may vouch for its images (`onMissing: deny`). */
+  needsSeal: boolean
 }
 
-async function judge(
-  view: RequestView,
+async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched> {
+  const { call, isolate } = run
+  const selected = await isolate.select(view.request, call)
+  const isNew = await bringsImages(selected, view)
+  const concerned = await policiesToJudge(selected, view, { ...run, isNew })
+  const { policies, exemptions, findings } = await applyPolicies(concerned, view, run)
+  const skipped = selected.filter((each) => !concerned.includes(each))
+  const needsSeal =
+    isolate.options.outcomes.onMissing === 'deny' && isNew && canCarrySeal(view.request)
+  return { policies, exemptions, findings, skipped, isNew, needsSeal }
+}
+
+async function openSeal(
+  { policies }: Matched,
+  { request }: RequestView,
+  { call, isolate, inquiry }: EngineRun,
+): Promise<IncomingSeal> {
+  if (policies.length === 0) return emptySeal('unused')
+  const seal = await openIncomingSeal(request, call, isolate.options)
+  inquiry.noteSilence(seal.opened)
+  return seal
+}
+
+interface Evaluation {
+  findings: readonly Finding[]
+  /** What was evaluated: the request, with the digests of tags that mutate left as written. */
+  view: RequestView
+  ledger: CallLedger
+  exemptions: Applied['exemptions']
+}
+
+async function evaluatePolicies(
+  { policies, exemptions, findings: settled, skipped, isNew, needsSeal }: Matched,
+  sent: RequestView,
+  { facts }: IncomingSeal,
   run: EngineRun,
-  { selected, concerned, isNew }: Selection,
-): Promise<EngineDecision> {
-  const { request } = view
-  const { call, isolate, inquiry } = run
-  const { options } = isolate
-  const applied = await applyPolicies(concerned, view, call, isolate, inquiry)
-  const { policies, exemptions, findings: settled } = applied
-  const isStrict =
-    options.outcomes.onMissing === 'deny' && isNew && policies.length > 0 && isHandedOver(request)
-  const mayDeny = policies.some(({ policy }) => policy.validationActions.includes('Deny'))
-  const refusal = isStrict && mayDeny ? strictRefusal(request) : undefined
-  if (refusal !== undefined) return denied(refusal)
-  const handOver =
-    policies.length > 0 ? await openHandOver(request, call, options) : emptyHandOver('unused')
-  inquiry.noteSilence(handOver.seal)
-  const missing = isStrict ? unevaluated(policies, handOver) : []
-  const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
-  const isSealed = (image: string) => isStrict && canBeSealed(image, view)
-  const ledger = new CallLedger(handOver.facts, { isSealed })
-  const mayKeepTags = call.pin !== undefined && isNew && isPatchable(request)
-  const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) =>
-    mayKeepTags
-      ? (await loadKeptTags()).evaluateAsPinned(some, view, run, { facts: handOver.facts, ledger })
-      : evaluateAll(some.policies, view, { ledger, inquiry, exemptions: some.exemptions })
-  const evaluated = await evaluate({ policies: covered, exemptions })
-  if (concerned.length < selected.length && evaluated.some((each) => lacksEvidence(each, ledger))) {
-    // Policies that do not judge this request may still supply evidence that others require.
-    const others = selected.filter((each) => !concerned.includes(each))
-    await evaluate(await applyPolicies(others, view, call, isolate, inquiry))
-  }
-  const found = requireEvidence([...settled, ...missing, ...evaluated], view, ledger)
-  if (found.every(({ status }) => status === 'pass')) return verdictOn(found, inquiry, handOver.use)
-  const { explain } = await import('./messages/explain.ts')
-  const findings = await explain(found, {
-    request,
-    call,
-    options,
-    handOver,
-    inquiry,
-    view,
-    ledger,
-    exemptions,
+): Promise<Evaluation> {
+  const { call, inquiry } = run
+  const ledger = new CallLedger(facts, {
+    isSealed: (image) => needsSeal && canBeSealed(image, sent),
   })
-  if (isNew) return verdictOn(findings, inquiry, handOver.use)
+  const mayKeepTags = call.pin !== undefined && isNew && isPatchable(sent.request)
+  const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) => {
+    if (mayKeepTags)
+      return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { facts, ledger })
+    const options = { ledger, inquiry, exemptions: some.exemptions }
+    return { findings: await evaluateAll(some.policies, sent, options), view: sent }
+  }
+  const missing = needsSeal ? failUnevaluated(policies, facts) : []
+  const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
+  const { findings, view } = await evaluate({ policies: covered, exemptions })
+  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, ledger))) {
+    // Policies that do not judge this request may still supply evidence that others require.
+    await evaluate(await applyPolicies(skipped, sent, run))
+  }
+  const all = requireEvidence([...settled, ...missing, ...findings], view, ledger)
+  return { findings: all, view, ledger, exemptions }
+}
+
+async function explainFailures(
+  evaluation: Evaluation,
+  { request }: RequestView,
+  seal: IncomingSeal,
+  run: EngineRun,
+): Promise<Evaluation> {
+  const { findings } = evaluation
+  if (findings.every(isPass)) return evaluation
+  const { explain } = await import('./messages/explain.ts')
+  return {
+    ...evaluation,
+    findings: await explain(findings, { ...run, ...evaluation, request, seal }),
+  }
+}
+
+/** An update without a new image is not denied for what the old object failed too. */
+async function excuseOldFailures(
+  { findings, view, ledger }: Evaluation,
+  { call, isolate, inquiry }: EngineRun,
+): Promise<readonly Finding[]> {
+  if (findings.every(isPass)) return findings
   const { markPreexisting } = await import('./existing/preexisting.ts')
-  const preexisting = { ledger, inquiry, now: options.now, enabled: call.exceptions }
-  return verdictOn(await markPreexisting(findings, view, preexisting), inquiry, handOver.use)
+  const options = { ledger, inquiry, now: isolate.options.now, enabled: call.exceptions }
+  return markPreexisting(findings, view, options)
+}
+
+function isPass({ status }: Finding): boolean {
+  return status === 'pass'
 }
 
 /**
@@ -138,9 +170,10 @@ export async function policiesToJudge(
   return concerned.filter((each) => isAffected(each, view))
 }
 
-/** Warns that a ReplicaSet's images were not checked. A policy that only audits never warns. */
-function warnOfSkipped(policies: readonly PreparedPolicy[], view: RequestView): string[] {
-  return policies.flatMap((prepared) => {
+/** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */
+function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView): string[] {
+  if (!isNew || isControllerOwned(view.request)) return []
+  return skipped.flatMap((prepared) => {
     const { name, validationActions } = prepared.policy
     const images = imagesOf(prepared, view)
     const hasImages = images.status === 'error' || images.all.length > 0
@@ -148,11 +181,4 @@ function warnOfSkipped(policies: readonly PreparedPolicy[], view: RequestView): 
       ? `Policy ${name} skipped: the ReplicaSet has no replicas; its Pods are checked when it is scaled up`
       : []
   })
-}
-
-/**
- * False for a tag that the old object already had: mutate pins and seals only what an update adds.
- */
-function canBeSealed(image: string, { update }: RequestView): boolean {
-  return update === undefined || update.added.has(image) || isPinned(image)
 }

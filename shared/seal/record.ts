@@ -1,6 +1,9 @@
+import type { AdmissionRequest } from '../admission/types.ts'
 import { sha256, toHex, utf8 } from '../bytes.ts'
 import { goJson, goJsonString, type JsonValue, parseJson } from '../json.ts'
 import { MAX_OUTCOMES_BYTES } from '../limits/seal.ts'
+import { annotationOf, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from './annotation.ts'
+import type { IncomingSeal } from './incoming.ts'
 import type { OutcomeRecord } from './types.ts'
 
 /** Longest message that is tried when the record is too large, characters; then half of it, and so on. */
@@ -84,4 +87,30 @@ function cut(text: string, chars: number): string {
 
 function fits(text: string, maxBytes: number): boolean {
   return text.length * MAX_BYTES_PER_UNIT <= maxBytes || utf8(text).length <= maxBytes
+}
+
+/**
+ * Adds the object's outcomes annotation if the seal holds its hash. Validate needs it only to explain
+ * a failure.
+ */
+export async function withRecords(
+  seal: IncomingSeal,
+  { object }: AdmissionRequest,
+): Promise<IncomingSeal> {
+  const text = annotationOf(object, OUTCOMES_ANNOTATION)
+  const hash = seal.opened?.record
+  const isOurs = text !== undefined && hash !== undefined && hash === (await recordHash(text))
+  return isOurs ? { ...seal, records: readOutcomes(text) } : seal
+}
+
+/**
+ * Like `withRecords`, but only if an earlier webhook of this request wrote the seal. A seal carried
+ * over from the old object still proves its facts, but its messages were about that object.
+ */
+export async function withEarlierWebhooks(
+  seal: IncomingSeal,
+  request: AdmissionRequest,
+): Promise<IncomingSeal> {
+  const isOld = seal.opened?.text === annotationOf(request.oldObject, SEAL_ANNOTATION)
+  return isOld ? seal : withRecords(seal, request)
 }

@@ -8,7 +8,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
     '* limits yaml < admission < cel < image < registry cluster < signature < seal < policy < engine < apiserver < webhook reports < scan',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
-  'shared/engine': 'host-calls < * existing hand-over messages',
+  'shared/engine': 'host-calls < * existing messages',
   'shared/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/scan': '* < read blame images waivers < cluster < judge < fix reports',

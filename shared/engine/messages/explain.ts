@@ -2,16 +2,14 @@ import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { publicFault, toAdmissionError } from '../../errors.ts'
 import { annotationOf, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
+import type { IncomingSeal } from '../../seal/incoming.ts'
+import { withRecords } from '../../seal/record.ts'
 import type { Finding } from '../evaluation.ts'
-import type { HandOver } from '../hand-over/open.ts'
-import { withRecords } from '../hand-over/record.ts'
-import { recordKey } from '../hand-over/record-key.ts'
-import type { Inquiry } from '../host-calls/inquiry.ts'
-import type { EngineOptions } from '../isolate.ts'
+import type { EngineOptions, EngineRun } from '../isolate.ts'
 import type { PinningFailure } from '../pinning.ts'
-import type { EngineCall } from '../types.ts'
 import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
 import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
+import { recordKey } from './reporting.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
 export function withPinningFailures(
@@ -30,14 +28,14 @@ export function withPinningFailures(
  * API server merges the warnings into one.
  */
 export function withFirstOutageMessage(
-  { seal, records }: HandOver,
+  { opened, records }: IncomingSeal,
   findings: readonly Finding[],
   options: EngineOptions,
 ): Finding[] {
   return findings.map((finding) => {
     const record = records.get(recordKey(finding.prepared.policy, options.policies))
     if (finding.status !== 'error' || record?.status !== 'error') return finding
-    const isSame = seal?.silent?.some(([name]) => {
+    const isSame = opened?.silent?.some(([name]) => {
       const [service = name] = name.split(' ')
       return finding.message.includes(service) && record.message.includes(service)
     })
@@ -46,12 +44,9 @@ export function withFirstOutageMessage(
 }
 
 /** What the validate phase knows beside its findings. */
-export interface Circumstances extends Evaluated {
+export interface Circumstances extends Evaluated, EngineRun {
   request: AdmissionRequest
-  call: EngineCall
-  options: EngineOptions
-  handOver: HandOver
-  inquiry: Inquiry
+  seal: IncomingSeal
 }
 
 /**
@@ -62,17 +57,18 @@ export async function explain(
   findings: readonly Finding[],
   known: Circumstances,
 ): Promise<Finding[]> {
-  const { request, options } = known
-  const handOver = await withRecords(known.handOver, request)
+  const { request } = known
+  const { options } = known.isolate
+  const seal = await withRecords(known.seal, request)
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
     : undefined
   return Promise.all(
-    withFirstOutageMessage(handOver, withDecidingReasons(findings, known), options).map(
+    withFirstOutageMessage(seal, withDecidingReasons(findings, known), options).map(
       (finding): Finding | Promise<Finding> => {
-        if (!lacksHandOver(finding)) return finding
+        if (!needsMutateResult(finding)) return finding
         const { status, message } =
-          handOver.records.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
+          seal.records.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
         if ((status === 'fail' || status === 'error') && message)
           return { ...finding, status, message, reasons: [] }
         if (finding.isUnpinned) return whyUnpinned(finding, known)
@@ -87,7 +83,7 @@ export async function explain(
   )
 }
 
-function lacksHandOver({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
+function needsMutateResult({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
   if (status !== 'fail' && status !== 'error') return false
   return (
     Boolean(isUnpinned || isMissing) || learned.some((each) => each.settled.status === 'uncovered')
@@ -100,8 +96,8 @@ function lacksHandOver({ status, isUnpinned, isMissing, learned = [] }: Finding)
  */
 async function whyUnsealed({
   request,
-  handOver: { use },
-  options,
+  seal: { use },
+  isolate: { options },
   call,
 }: Circumstances): Promise<string | undefined> {
   if (use.startsWith('unavailable')) return `the key service is ${use}`
@@ -114,10 +110,10 @@ async function whyUnsealed({
   }
 }
 
-/** Where the mutate phase could not hand its reason over, as with `kubectl debug` or without a sealing key, the registry is asked once more. */
+/** Where the mutate phase could not record its reason, as with `kubectl debug` or without a sealing key, the registry is asked once more. */
 async function whyUnpinned(
   finding: Finding,
-  { request, handOver, inquiry }: Circumstances,
+  { request, seal, inquiry }: Circumstances,
 ): Promise<Finding> {
   const {
     image,
@@ -132,7 +128,7 @@ async function whyUnpinned(
     }
   }
   const isUnsealed =
-    /^(absent|unavailable)/.test(handOver.use) &&
+    /^(absent|unavailable)/.test(seal.use) &&
     annotationOf(request.object, OUTCOMES_ANNOTATION) !== undefined
   if (!isUnsealed && !request.subResource) return finding
   try {

@@ -1,9 +1,9 @@
 import { pinnedDigest } from '../../image/pin.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type FailedImage, type PolicyResult, truncate } from '../../policy/denial-message.ts'
-import { policyKey } from '../../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
+import type { SealUse } from '../../seal/incoming.ts'
 import type { Finding } from '../evaluation.ts'
-import type { SealUse } from '../hand-over/open.ts'
 import type { Inquiry } from '../host-calls/inquiry.ts'
 import type { PinningFailure } from '../pinning.ts'
 
@@ -148,4 +148,15 @@ function omitted(name: string, count: number): Record<string, number> {
 
 function cut(text: string): string {
   return truncate(text, MAX_RECORDED_CHARS)
+}
+
+/**
+ * A policy's key in the outcomes annotation: its name, as in Kyverno, or `namespace/name` if a
+ * cluster-wide policy has the same name.
+ */
+export function recordKey(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string {
+  const isTaken =
+    policy.namespace !== undefined &&
+    all.some(({ name, namespace }) => namespace === undefined && name === policy.name)
+  return isTaken ? policyKey(policy) : policy.name
 }

@@ -13,7 +13,7 @@ export async function matchPolicy(
 ): Promise<AppliedImagePolicy | ImageOutcome> {
   const { view, ledger, call, isolate, inquiry } = exam
   const { value: applied, doubts } = await ledger.watch(() =>
-    applyPolicies([prepared], view, call, isolate, inquiry),
+    applyPolicies([prepared], view, { call, isolate, inquiry }),
   )
   const [doubt] = doubts
   if (doubt === undefined && applied.policies.length > 0)

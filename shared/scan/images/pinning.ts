@@ -81,7 +81,7 @@ async function pinsOf(view: RequestView, run: ScanRun): Promise<Pin[]> {
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )
   const left = await policiesToPin(pinning, view, run)
-  const applied = await applyPolicies(left, view, run.call, run.isolate, run.inquiry)
+  const applied = await applyPolicies(left, view, run)
   return planPins(applied, view, await selectKeepingTags(applied.policies, view, run))
 }
 

@@ -299,7 +299,7 @@ describe('none of these keys, as a policy,', () => {
   })
 })
 
-describe('under the strict hand-over (onMissing: deny)', () => {
+describe('under onMissing: deny', () => {
   const strict = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
 
   test('what the seal does not cover is no proof that nobody signed', async () => {

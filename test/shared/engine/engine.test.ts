@@ -388,7 +388,7 @@ describe('several mutating webhooks on one object', () => {
   })
 })
 
-describe('the strict hand-over (onMissing: deny)', () => {
+describe('onMissing: deny', () => {
   const strict = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
 
   test('admits what mutate sealed, without a call', async () => {

@@ -188,7 +188,7 @@ describe('a total exception', () => {
     )
   })
 
-  test('under the strict hand-over is no policy that was not evaluated', async () => {
+  test('under onMissing: deny is no policy that was not evaluated', async () => {
     const engine = await world.engine([policyText(world.keys), exceptionText()], {
       outcomes: { onMissing: 'deny', lifetimeMs: 120_000 },
     })
@@ -294,7 +294,7 @@ describe('an exception for images', () => {
     expect(again.patch).toEqual([])
   })
 
-  test('holds under the strict hand-over for what was sealed only', async () => {
+  test('holds under onMissing: deny for what was sealed only', async () => {
     const strict = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
     const engine = await world.engine(texts([excused.tagged]), strict)
     expect((await admit(engine, podWith([excused.tagged]))).validated.allowed).toBe(true)

@@ -7,6 +7,7 @@ import {
   createWorld,
   type PushedImage,
   patched,
+  podWith,
   policyText,
   requestFor,
   said,
@@ -520,4 +521,12 @@ describe('a ReplicaSet', () => {
     const sent = workload(kind, unsigned.tagged, more)
     expect((await write(await world.engine([text()]), sent)).said).toContain(UNSIGNED)
   })
+})
+
+test('during a key rotation, a tag that is left as written is explained like a pinned one', async () => {
+  const text = policyText(world.keys, { attestors: ['release', 'other'] })
+  const sent = podWith([signed.tagged, unsigned.tagged])
+  const { said: denial } = await write(await world.engine([text]), sent, null, { pin: 'nothing' })
+  expect(denial).toContain(unsigned.pinned)
+  expect(denial).not.toContain(signed.reference)
 })

@@ -187,7 +187,7 @@ describe('image.GetMetadata', () => {
     expect(status?.message).toContain(problem)
   })
 
-  test('is no part of a seal, so that the strict hand-over has no answer', async () => {
+  test('is no part of a seal, so that onMissing: deny has no answer', async () => {
     await pushConfig('strict', '{}')
     const spec = '  validationConfigurations: {verifyDigest: false, required: false}'
     const validations = '    - expression: images.containers.all(i, image.GetMetadata(i) != null)'

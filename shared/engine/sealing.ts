@@ -1,25 +1,24 @@
-import type { AdmissionRequest } from '../../admission/types.ts'
-import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import { pinnedDigest } from '../../image/pin.ts'
-import { MAX_SILENT_TARGETS } from '../../limits/registry.ts'
-import { TAG_CALL } from '../../policy/image-library.ts'
-import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
-import type { SilentTarget } from '../../registry/silence.ts'
-import type { OutcomeAnnotations } from '../../seal/annotation.ts'
-import { sealContext } from '../../seal/context.ts'
-import { FactSet } from '../../seal/facts.ts'
-import { formatOutcomes, recordHash } from '../../seal/record.ts'
-import { sealOutcomes } from '../../seal/seal.ts'
-import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../../seal/types.ts'
-import type { Finding } from '../evaluation.ts'
-import type { CallLedger } from '../host-calls/ledger.ts'
-import type { Asked, Settled } from '../host-calls/settled.ts'
-import type { EngineOptions } from '../isolate.ts'
-import { NO_SEALING_KEY } from '../messages/outage.ts'
-import { ruleOf } from '../messages/reporting.ts'
-import type { EngineCall } from '../types.ts'
-import type { HandOver } from './open.ts'
-import { recordKey } from './record-key.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
+import { AdmissionError, toAdmissionError } from '../errors.ts'
+import { pinnedDigest } from '../image/pin.ts'
+import { MAX_SILENT_TARGETS } from '../limits/registry.ts'
+import { TAG_CALL } from '../policy/image-library.ts'
+import { type CompiledPolicy, policyKey } from '../policy/types.ts'
+import type { SilentTarget } from '../registry/silence.ts'
+import type { OutcomeAnnotations } from '../seal/annotation.ts'
+import { sealContext } from '../seal/context.ts'
+import { FactSet } from '../seal/facts.ts'
+import type { IncomingSeal } from '../seal/incoming.ts'
+import { formatOutcomes, recordHash } from '../seal/record.ts'
+import { sealOutcomes } from '../seal/seal.ts'
+import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../seal/types.ts'
+import type { Finding } from './evaluation.ts'
+import type { CallLedger } from './host-calls/ledger.ts'
+import type { Asked, Settled } from './host-calls/settled.ts'
+import type { EngineOptions } from './isolate.ts'
+import { NO_SEALING_KEY } from './messages/outage.ts'
+import { recordKey, ruleOf } from './messages/reporting.ts'
+import type { EngineCall } from './types.ts'
 
 export interface SealingOptions {
   ledger: CallLedger
@@ -28,7 +27,7 @@ export interface SealingOptions {
   /** The digests of tags that were resolved and left as written. */
   tags: readonly Fact[]
   /** The incoming seal, which is reused if it proves the same. */
-  handOver: HandOver
+  incoming: IncomingSeal
   policies: readonly CompiledPolicy[]
   keyRing?: KeyRing
   outcomes: EngineOptions['outcomes']
@@ -54,11 +53,11 @@ export async function sealFindings(
   call: EngineCall,
   options: SealingOptions,
 ): Promise<Sealed> {
-  const { keyRing, handOver } = options
-  const others = ofOthers(handOver, findings)
+  const { keyRing, incoming } = options
+  const others = ofOthers(incoming, findings)
   // A policy that failed open was not evaluated, so there is nothing to record.
   const reported = findings.filter((finding) => !finding.failedOpen)
-  const records = new Map(handOver.records)
+  const records = new Map(incoming.records)
   for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
   if (reported.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
   for (const finding of reported)
@@ -70,7 +69,7 @@ export async function sealFindings(
   const isAlone =
     call.policies.length === 0 &&
     evaluated.length === 0 &&
-    handOver.records.size === 0 &&
+    incoming.records.size === 0 &&
     isEmpty(others)
   if (isAlone || keyRing === undefined) return { annotations: { outcomes } }
   const context = sealContext(request, call.cluster)
@@ -109,10 +108,10 @@ async function sealed(
   beside: Pick<Outcomes, 'record' | 'silent'>,
   context: SealContext,
   currentKey: () => ReturnType<KeyRing['current']>,
-  { handOver, outcomes, now }: SealingOptions,
+  { incoming, outcomes, now }: SealingOptions,
 ): Promise<string | undefined> {
-  const { seal } = handOver
-  if (seal !== undefined && seal.record === beside.record && isSame(facts, handOver.facts)) {
+  const { opened: seal } = incoming
+  if (seal !== undefined && seal.record === beside.record && isSame(facts, incoming.facts)) {
     return seal.text
   }
   const at = now()
@@ -132,8 +131,8 @@ async function sealed(
 const NO_OUTCOMES: Outcomes = { policies: [], facts: [] }
 
 /** The part of the incoming seal about policies that have no finding in this call. */
-function ofOthers({ seal, facts }: HandOver, findings: readonly Finding[]): Outcomes {
-  if (seal === undefined) return NO_OUTCOMES
+function ofOthers({ opened, facts }: IncomingSeal, findings: readonly Finding[]): Outcomes {
+  if (opened === undefined) return NO_OUTCOMES
   const own = new Set(findings.map(({ prepared }) => policyKey(prepared.policy)))
   const all = facts.outcomes()
   return {

@@ -1,0 +1,55 @@
+import { isPatchable } from '../admission/patchable.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
+import { isPinned } from '../image/pin.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
+import type { RequestView } from '../policy/request-view.ts'
+import { policyKey } from '../policy/types.ts'
+import { annotationOf, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/annotation.ts'
+import type { FactSet } from '../seal/facts.ts'
+import type { Finding } from './evaluation.ts'
+
+// The rules of `outcomes.onMissing: deny`, under which validate trusts the seal and verifies nothing.
+
+/**
+ * True when mutate can have left a seal: not on objects it never patches, nor on subresources,
+ * whose annotations are not stored. Those are verified live, or all of them would be denied.
+ */
+export function canCarrySeal(request: AdmissionRequest): boolean {
+  return isPatchable(request) && (request.subResource ?? '') === ''
+}
+
+/** False for a tag that the old object already had: mutate pins and seals only what an update adds. */
+export function canBeSealed(image: string, { update }: RequestView): boolean {
+  return update === undefined || update.added.has(image) || isPinned(image)
+}
+
+/**
+ * Gives Kyverno's denial for an object without the outcomes annotation; undefined if it has one, or
+ * if no policy denies.
+ */
+export function checkOutcomesAnnotation(
+  { object }: AdmissionRequest,
+  policies: readonly PreparedPolicy[],
+): string | undefined {
+  if (!policies.some(({ policy }) => policy.validationActions.includes('Deny'))) return undefined
+  if (!hasAnnotations(object)) return 'annotations not present on object, image verification failed'
+  if (annotationOf(object, OUTCOMES_ANNOTATION) === undefined) {
+    return `${OUTCOMES_ANNOTATION} annotation not present`
+  }
+  return undefined
+}
+
+/** Fails every policy that the seal does not list as evaluated. */
+export function failUnevaluated(policies: readonly PreparedPolicy[], facts: FactSet): Finding[] {
+  return policies
+    .filter(({ policy }) => !facts.covers(policyKey(policy), policy.hash))
+    .map((prepared) => ({
+      prepared,
+      status: 'fail',
+      message: 'policy not evaluated',
+      isMissing: true,
+      auditAnnotations: {},
+      images: [],
+      reasons: [],
+    }))
+}

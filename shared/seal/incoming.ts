@@ -1,0 +1,72 @@
+import type { AdmissionRequest } from '../admission/types.ts'
+import { annotationOf, SEAL_ANNOTATION } from './annotation.ts'
+import { sealContext } from './context.ts'
+import { FactSet } from './facts.ts'
+import { openSeal } from './seal.ts'
+import type { KeyRing, Opened, OutcomeRecord, Outcomes } from './types.ts'
+
+/** What became of the request's seal, for the log line. */
+export type SealUse = 'open' | 'absent' | 'unused' | `refused: ${string}` | `unavailable: ${string}`
+
+/** What the seal on a request's object proves. */
+export interface IncomingSeal {
+  facts: FactSet
+  use: SealUse
+  /** The annotation's text and validity in epoch milliseconds; present only if it opened. */
+  opened?: { text: string; issuedAt: number; expiresAt: number } & Pick<
+    Outcomes,
+    'record' | 'silent'
+  >
+  /**
+   * The outcomes annotation by `recordKey`; empty until `withRecords` reads it. Used for messages
+   * only, never for a verdict.
+   */
+  records: ReadonlyMap<string, OutcomeRecord>
+}
+
+const NO_RECORDS: IncomingSeal['records'] = new Map()
+
+/** Makes one that proves nothing. It is always a new object, so that requests share no facts. */
+export function emptySeal(use: SealUse): IncomingSeal {
+  return { facts: new FactSet(), use, records: NO_RECORDS }
+}
+
+/** Opens the seal of a request's object. A seal that does not open proves nothing; that is not an error. */
+export async function openIncomingSeal(
+  request: AdmissionRequest,
+  { cluster, signal }: { cluster: string; signal: AbortSignal },
+  { keyRing, now }: { keyRing?: KeyRing; now: () => number },
+): Promise<IncomingSeal> {
+  const text = annotationOf(request.object, SEAL_ANNOTATION)
+  if (keyRing === undefined || text === undefined) {
+    return emptySeal(text === undefined ? 'absent' : 'unused')
+  }
+  const opened = await openSeal(text, sealContext(request, cluster), keyRing, now(), signal)
+  if (opened.status !== 'open') return emptySeal(describeUse(opened))
+  const { outcomes, issuedAt, expiresAt } = opened
+  return {
+    facts: FactSet.of(outcomes),
+    use: 'open',
+    opened: {
+      text,
+      issuedAt,
+      expiresAt,
+      ...(outcomes.record !== undefined && { record: outcomes.record }),
+      ...(outcomes.silent && { silent: outcomes.silent }),
+    },
+    records: NO_RECORDS,
+  }
+}
+
+/**
+ * Drops a seal that is past half its lifetime. Mutate then verifies everything again, because the
+ * seal might expire before validate sees it.
+ */
+export function dropIfAging(seal: IncomingSeal, now: number, lifetimeMs: number): IncomingSeal {
+  const left = (seal.opened?.expiresAt ?? now) - now
+  return left >= lifetimeMs / 2 ? seal : { ...emptySeal(seal.use), records: seal.records }
+}
+
+function describeUse(opened: Exclude<Opened, { status: 'open' }>): SealUse {
+  return opened.status === 'absent' ? 'absent' : `${opened.status}: ${opened.reason}`
+}
