@@ -122,7 +122,7 @@ describe('architecture', () => {
       imports.filter(({ to }) => to !== YAML_OF_POLICIES),
     )
     expect(loaded).toContain('hono')
-    expect(['yaml', 'commander', 'esbuild'].filter((name) => loaded.has(name))).toEqual([])
+    expect(['yaml', 'commander', 'esbuild', 'zod'].filter((name) => loaded.has(name))).toEqual([])
   })
 
   test('what parses YAML for policies is loaded when one asks', () => {

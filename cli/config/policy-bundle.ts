@@ -1,7 +1,5 @@
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
-import type { Fault } from '#shared/errors.ts'
 import type { ConfigDocument } from './schema/root.ts'
-import { AWS_REGION } from './schema/values.ts'
 
 type Document = NonNullable<ConfigDocument['policyBundle']>
 
@@ -33,42 +31,4 @@ function sourceOf({
     ...(region !== undefined && { region }),
     ...(endpoint !== undefined && { endpoint }),
   }
-}
-
-/** Cross-field checks of the unvalidated `policyBundle` section. */
-export function policyBundleFaults(value: unknown): Fault[] {
-  const { s3, refreshSeconds, maxAgeSeconds, ...fields }: Record<string, unknown> = {
-    ...Object(value),
-  }
-  const foreign = ['region', 'endpoint'].filter((name) => s3 === undefined && name in fields)
-  const { region, endpoint } = fields
-  // Without an endpoint the region becomes part of a host name of AWS.
-  const isUnknownRegion =
-    s3 !== undefined &&
-    endpoint === undefined &&
-    typeof region === 'string' &&
-    !new RegExp(AWS_REGION.pattern).test(region)
-  const isShort =
-    typeof refreshSeconds === 'number' &&
-    typeof maxAgeSeconds === 'number' &&
-    maxAgeSeconds < 2 * refreshSeconds
-  return [
-    ...foreign.map((name) => ({ path: `policyBundle.${name}`, message: 'is for s3 only' })),
-    ...(isUnknownRegion
-      ? [
-          {
-            path: 'policyBundle.region',
-            message: `${AWS_REGION.patternErrorMessage}, or an endpoint beside it`,
-          },
-        ]
-      : []),
-    ...(isShort
-      ? [
-          {
-            path: 'policyBundle.maxAgeSeconds',
-            message: `must be twice refreshSeconds at least (${2 * refreshSeconds}): policies are that old before anything is wrong`,
-          },
-        ]
-      : []),
-  ]
 }

@@ -6,8 +6,11 @@ import { fileURLToPath } from 'node:url'
 
 const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
 
-/** Every scan loads these packages, 80 files in all. The others stay external, installed beside dist. */
-const BUNDLED = ['commander', 'ignore', 'picocolors', 'yaml']
+/**
+ * Every scan loads the first four packages, 80 files in all, and every config needs a small part of
+ * zod. The others stay external, installed beside dist.
+ */
+const BUNDLED = ['commander', 'ignore', 'picocolors', 'yaml', 'zod']
 
 /** These and their imports become one file. */
 const CORE = ['#cli/commands/scan/command.ts', '#cli/commands/scan/run.ts']

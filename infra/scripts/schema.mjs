@@ -1,4 +1,4 @@
-// Writes infra/countersign.schema.json from the schema the code checks with. A test fails while the two differ.
+// Writes infra/countersign.schema.json from the zod schema that the code checks with. A test fails while the two differ.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -14,6 +14,5 @@ const { outputFiles } = await build({
 })
 const module = `data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`
 const { CONFIG_SCHEMA } = await import(module)
-const $schema = 'https://json-schema.org/draft/2020-12/schema'
-const text = JSON.stringify({ $schema, title: 'countersign.yaml', ...CONFIG_SCHEMA }, null, 2)
+const text = JSON.stringify(CONFIG_SCHEMA, null, 2)
 await writeFile(path.join(root, 'infra/countersign.schema.json'), `${text}\n`)

@@ -1,4 +1,6 @@
-import type { Schema } from '#cli/config/json-schema.ts'
+import type * as z from 'zod'
+
+type Schema = z.core.JSONSchema.JSONSchema
 
 /** A key of the config, at any depth. */
 export interface ConfigKey {
@@ -9,10 +11,10 @@ export interface ConfigKey {
 
 /** Every key below a schema, parents first. */
 export function keysOf(schema: Schema, parent = ''): ConfigKey[] {
-  if (schema.type === undefined) return schema.anyOf.flatMap((each) => keysOf(each, parent))
-  if (schema.type === 'array') return keysOf(schema.items, `${parent}[]`)
-  if (schema.type !== 'object') return []
-  return Object.entries(schema.properties).flatMap(([key, member]) => {
+  if (schema.anyOf) return schema.anyOf.flatMap((each) => keysOf(each, parent))
+  if (schema.type === 'array') return keysOf(subschema(schema.items), `${parent}[]`)
+  return Object.entries(schema.properties ?? {}).flatMap(([key, value]) => {
+    const member = subschema(value)
     const name = parent === '' ? key : `${parent}.${key}`
     const isRequired = schema.required?.includes(key) ?? false
     return [{ name, schema: member, isRequired }, ...keysOf(member, name)]
@@ -46,24 +48,30 @@ function valueCell({ schema, isRequired }: ConfigKey): string {
 }
 
 function typeOf(schema: Schema): string {
+  if (schema.anyOf) return schema.anyOf.map(typeOf).join(' or ')
   switch (schema.type) {
-    case undefined:
-      return schema.anyOf.map(typeOf).join(' or ')
     case 'string':
-      return schema.enum?.map(code).join(', ') ?? 'string'
+      return schema.enum?.map(String).map(code).join(', ') ?? 'string'
     case 'integer':
       return `${schema.minimum} to ${schema.maximum}`
     case 'boolean':
       return schema.const ? code('true') : 'boolean'
     case 'array': {
       const most = schema.maxItems === undefined ? '' : `up to ${schema.maxItems} `
-      return `list of ${most}${typeOf(schema.items)}${'enum' in schema.items ? '' : 's'}`
+      const items = subschema(schema.items)
+      return `list of ${most}${typeOf(items)}${items.enum ? '' : 's'}`
     }
-    case 'object':
-      return 'object'
+    default:
+      return String(schema.type)
   }
 }
 
 function code(text: string): string {
   return `\`${text}\``
+}
+
+/** JSON Schema also allows booleans and tuples here, which the config does not use. */
+function subschema(schema: Schema['items']): Schema {
+  if (typeof schema === 'object' && !Array.isArray(schema)) return schema
+  throw new Error(`cannot document the schema ${JSON.stringify(schema)}`)
 }

@@ -1,7 +1,7 @@
 import type { Format } from '#cli/common/io.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
-import { ENDPOINT_URL, isEndpoint } from '#cli/config/schema/endpoint.ts'
-import { CONFIG_SCHEMA } from '#cli/config/schema/root.ts'
+import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
+import { AWS_REGION, rejectionOf } from '#cli/config/schema/values.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 
 /** Where a project can be deployed. */
@@ -38,18 +38,19 @@ function refuse(why: string, faults: readonly Fault[]): void {
 }
 
 function configFaults({ cluster, endpoint, region }: InitOptions): Fault[] {
-  const { kms } = CONFIG_SCHEMA.properties
   const rules = [
     ['--cluster', cluster, CLUSTER_NAME],
     ['--endpoint', endpoint, ENDPOINT_URL],
-    ['--region', region, kms.properties.region],
+    ['--region', region, AWS_REGION],
   ] as const
   return rules.flatMap(([option, value, rule]): Fault[] => {
     if (value === undefined) return []
     // The value is written into YAML unquoted.
-    const isPlain = new RegExp(rule.pattern, 'u').test(value) && !/['"\\#]|:( |$)/.test(value)
-    const isRight = isPlain && (rule !== ENDPOINT_URL || isEndpoint(value))
-    return isRight ? [] : [{ path: option, message: rule.patternErrorMessage }]
+    const isPlain = !/['"\\#]|:( |$)/.test(value)
+    const message =
+      rejectionOf(rule, value) ??
+      (isPlain ? undefined : 'expected no quote, backslash or #, and no colon at the end')
+    return message === undefined ? [] : [{ path: option, message }]
   })
 }
 

@@ -7,6 +7,7 @@ import { hashOf, newToken } from '#cli/common/token.ts'
 import { configIn } from '#cli/config/default-path.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
+import { rejectionOf } from '#cli/config/schema/values.ts'
 import { replaceText } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
@@ -55,8 +56,9 @@ export function tokensCommand(cli: Cli): Command {
 
 /** Rejects an invalid name up front, so that the error blames the option and not the file. */
 function checkClusterName(name: string): void {
-  if (new RegExp(CLUSTER_NAME.pattern, 'u').test(name)) return
-  const message = `--cluster ${JSON.stringify(name.slice(0, 100))}: ${CLUSTER_NAME.patternErrorMessage}`
+  const rejection = rejectionOf(CLUSTER_NAME, name)
+  if (rejection === undefined) return
+  const message = `--cluster ${JSON.stringify(name.slice(0, 100))}: ${rejection}`
   throw new AdmissionError('CONFIG_INVALID', message)
 }
 

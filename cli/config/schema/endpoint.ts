@@ -1,38 +1,26 @@
+import * as z from 'zod'
 import { urlFaults } from '#shared/webhook/client-config.ts'
-import type { Schema } from '../json-schema.ts'
+import { formatted } from './values.ts'
 
-/** The base URL of webhook URLs. */
-export const ENDPOINT_URL = {
-  type: 'string',
-  pattern: '^https://[^/?#@\\s]+(/[^?#\\s]*)?$',
-  format: 'endpoint',
-  patternErrorMessage:
-    'expected https://host[:port][/path] without user, query or fragment; API servers accept nothing else',
-} as const satisfies Schema
+const PATTERN = /^https:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/
 
-/** `endpoint`. */
-export const ENDPOINT = {
-  description:
-    'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
-  anyOf: [
+/** The base URL of webhook URLs: one that API servers can parse and call. */
+export const ENDPOINT_URL = formatted(
+  'endpoint',
+  (url) => PATTERN.test(url) && urlFaults(url).length === 0 && URL.canParse(url),
+  'expected https://host[:port][/path] without user, query or fragment; API servers accept nothing else',
+).meta({ pattern: PATTERN.source })
+
+export const ENDPOINT = z.union(
+  [
     ENDPOINT_URL,
-    {
-      type: 'object',
-      additionalProperties: false,
-      required: ['mutate', 'validate'],
-      properties: {
-        mutate: { ...ENDPOINT_URL, description: 'URL of the mutate function.' },
-        validate: { ...ENDPOINT_URL, description: 'URL of the validate function.' },
-        imageReview: {
-          ...ENDPOINT_URL,
-          description: 'URL of the image review function. Required if a cluster has imageReview.',
-        },
-      },
-    },
+    z.strictObject({
+      mutate: ENDPOINT_URL.describe('URL of the mutate function.'),
+      validate: ENDPOINT_URL.describe('URL of the validate function.'),
+      imageReview: ENDPOINT_URL.exactOptional().describe(
+        'URL of the image review function. Required if a cluster has imageReview.',
+      ),
+    }),
   ],
-} as const satisfies Schema
-
-/** The format of `ENDPOINT_URL`: true for a URL that API servers can parse and call. */
-export function isEndpoint(text: string): boolean {
-  return urlFaults(text).length === 0 && URL.canParse(text)
-}
+  'expected a string or an object',
+)

@@ -1,115 +1,91 @@
+import * as z from 'zod'
 import { DEFAULT_EVENT_BATCH, MAX_QUEUED_EVENTS } from '#shared/limits/events.ts'
-import type { Schema } from '../json-schema.ts'
-import { AWS_REGION, ENV_NAME } from './values.ts'
+import {
+  AWS_REGION,
+  checkFields,
+  checkFieldsOfKind,
+  ENV_NAME,
+  HTTPS_URL,
+  type Issue,
+  integer,
+  listBy,
+  set,
+  text,
+} from './values.ts'
 
-const SINK = {
-  type: 'object',
-  additionalProperties: false,
-  required: ['kind'],
-  properties: {
-    kind: {
-      type: 'string',
-      description: 'http: POST to an endpoint of yours. eventbridge: PutEvents to an event bus.',
-      enum: ['http', 'eventbridge'],
-    },
-    url: {
-      type: 'string',
-      description: 'http: where events go. Redirects are not followed.',
-      pattern:
-        '^(https://[a-zA-Z0-9.\\[\\]:-]+|http://(localhost|127\\.0\\.0\\.1|\\[::1\\])(:[0-9]{1,5})?)(/[^?#@\\s]*)?$',
-      patternErrorMessage:
-        'expected https://host[:port][/path] without user, query or fragment (http:// only for this machine itself)',
-    },
-    format: {
-      type: 'string',
-      description:
-        'http: one JSON object per line, a JSON array, or a CloudEvents batch; ndjson when absent.',
-      enum: ['ndjson', 'json', 'cloudevents'],
-    },
-    headers: {
-      type: 'array',
-      description: 'http: request headers, such as Authorization.',
-      maxItems: 10,
-      'x-uniqueKeys': ['name'],
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['name', 'valueEnv'],
-        properties: {
-          name: {
-            type: 'string',
-            description: 'Name of the header.',
-            pattern:
-              '^(?!(?:[Hh]ost|[Cc]onnection|[Tt]ransfer-[Ee]ncoding|[Cc]ontent-[A-Za-z]+)$)[A-Za-z0-9-]{1,64}$',
-            patternErrorMessage:
-              'expected the name of a header, and none of Host, Connection, Transfer-Encoding and Content-…',
-          },
-          valueEnv: { ...ENV_NAME, description: 'Variable with the whole value.' },
-        },
-      },
-    },
-    bus: {
-      type: 'string',
-      description:
-        'eventbridge: name or ARN of the event bus. The function needs events:PutEvents.',
-      pattern: '^(arn:aws[a-z-]*:events:[a-z0-9-]+:[0-9]{12}:event-bus/)?[A-Za-z0-9._/-]{1,256}$',
-      patternErrorMessage: 'expected the name or the ARN of an event bus',
-    },
-    region: {
-      type: 'string',
-      description:
-        'eventbridge: region of the bus. When absent, that of the ARN, kms.region or the function.',
-      ...AWS_REGION,
-    },
-    source: {
-      type: 'string',
-      description: 'eventbridge: Source of the entries; countersign when absent.',
-      pattern: '^(?!aws\\.)[A-Za-z0-9._/-]{1,256}$',
-      patternErrorMessage: 'expected letters, digits, ., _, / and -, and nothing of aws.…',
-    },
-  },
-} as const satisfies Schema
+const HEADER_NAME = text(
+  /^(?!(?:[Hh]ost|[Cc]onnection|[Tt]ransfer-[Ee]ncoding|[Cc]ontent-[A-Za-z]+)$)[A-Za-z0-9-]{1,64}$/,
+  'expected the name of a header, and none of Host, Connection, Transfer-Encoding and Content-…',
+)
+const BUS = text(
+  /^(arn:aws[a-z-]*:events:[a-z0-9-]+:[0-9]{12}:event-bus\/)?[A-Za-z0-9._/-]{1,256}$/,
+  'expected the name or the ARN of an event bus',
+)
+const SOURCE = text(
+  /^(?!aws\.)[A-Za-z0-9._/-]{1,256}$/,
+  'expected letters, digits, ., _, / and -, and nothing of aws.…',
+)
 
-/** `events`. */
-export const EVENTS = {
-  type: 'object',
-  description:
-    'One event for each policy applied to a request, sent to the log and to sinks. Events never change a verdict.',
-  additionalProperties: false,
-  default: {},
-  properties: {
-    log: {
-      type: 'boolean',
-      description: 'Write each event to the log, where `countersign report` reads it.',
-      default: true,
-    },
-    include: {
-      type: 'array',
-      description: 'Results to emit events for; all when absent. Reports need all of them.',
-      minItems: 1,
-      uniqueItems: true,
-      items: { type: 'string', enum: ['fail', 'error', 'warn', 'skip', 'pass'] },
-    },
-    phases: {
-      type: 'array',
-      description: 'Phases to emit events for; all when absent.',
-      minItems: 1,
-      uniqueItems: true,
-      items: { type: 'string', enum: ['mutate', 'validate', 'image-review'] },
-    },
-    batch: {
-      type: 'integer',
-      description: 'Maximum events per delivery. EventBridge takes at most ten.',
-      minimum: 1,
-      maximum: MAX_QUEUED_EVENTS,
-      default: DEFAULT_EVENT_BATCH,
-    },
-    sinks: {
-      type: 'array',
-      description: 'Destinations for events, in addition to the log.',
-      default: [],
-      maxItems: 5,
-      items: SINK,
-    },
-  },
-} as const satisfies Schema
+const HEADER = z.strictObject({
+  name: HEADER_NAME.describe('Name of the header.'),
+  valueEnv: ENV_NAME.describe('Variable with the whole value.'),
+})
+
+const SINK = z.strictObject({
+  kind: z
+    .enum(['http', 'eventbridge'])
+    .describe('http: POST to an endpoint of yours. eventbridge: PutEvents to an event bus.'),
+  url: HTTPS_URL.exactOptional().describe('http: where events go. Redirects are not followed.'),
+  format: z
+    .enum(['ndjson', 'json', 'cloudevents'])
+    .exactOptional()
+    .describe(
+      'http: one JSON object per line, a JSON array, or a CloudEvents batch; ndjson when absent.',
+    ),
+  headers: listBy(['name'], HEADER)
+    .max(10)
+    .exactOptional()
+    .describe('http: request headers, such as Authorization.'),
+  bus: BUS.exactOptional().describe(
+    'eventbridge: name or ARN of the event bus. The function needs events:PutEvents.',
+  ),
+  region: AWS_REGION.exactOptional().describe(
+    'eventbridge: region of the bus. When absent, that of the ARN, kms.region or the function.',
+  ),
+  source: SOURCE.exactOptional().describe(
+    'eventbridge: Source of the entries; countersign when absent.',
+  ),
+})
+
+const SINK_FIELDS = {
+  http: { known: ['url', 'format', 'headers'], required: ['url'] },
+  eventbridge: { known: ['bus', 'region', 'source'], required: ['bus'] },
+}
+
+function checkSink({ kind, ...fields }: Record<string, unknown>): Issue[] {
+  if (kind !== 'http' && kind !== 'eventbridge') return []
+  return checkFieldsOfKind(`kind: ${kind}`, fields, SINK_FIELDS[kind])
+}
+
+export const EVENTS = z.strictObject({
+  log: z
+    .boolean()
+    .default(true)
+    .describe('Write each event to the log, where `countersign report` reads it.'),
+  include: set(z.enum(['fail', 'error', 'warn', 'skip', 'pass']))
+    .min(1)
+    .exactOptional()
+    .describe('Results to emit events for; all when absent. Reports need all of them.'),
+  phases: set(z.enum(['mutate', 'validate', 'image-review']))
+    .min(1)
+    .exactOptional()
+    .describe('Phases to emit events for; all when absent.'),
+  batch: integer(1, MAX_QUEUED_EVENTS)
+    .default(DEFAULT_EVENT_BATCH)
+    .describe('Maximum events per delivery. EventBridge takes at most ten.'),
+  sinks: z
+    .array(SINK.check(checkFields(checkSink)))
+    .max(5)
+    .default([])
+    .describe('Destinations for events, in addition to the log.'),
+})

@@ -1,126 +1,117 @@
+import * as z from 'zod'
 import {
   MAX_POLICY_BUNDLE_AGE_MS,
   MIN_POLICY_BUNDLE_REFRESH_MS,
 } from '#shared/limits/policy-bundle.ts'
-import type { Schema } from '../json-schema.ts'
+import {
+  AWS_REGION,
+  checkFields,
+  either,
+  file,
+  HTTPS_URL,
+  type Issue,
+  integer,
+  KMS_KEY,
+  ORIGIN,
+  rejectionOf,
+  text,
+} from './values.ts'
 
 /** A path segment other than `.` and `..`, which URL normalization would remove. */
 const SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9!_.*()~-]{1,128}'
 const OBJECT_KEY = `${SEGMENT}(?:/${SEGMENT}){0,15}`
 
-const R2 = {
-  type: 'object',
-  description: 'Workers only: an object in a bucket that is bound to the Worker.',
-  additionalProperties: false,
-  required: ['binding', 'key'],
-  properties: {
-    binding: {
-      type: 'string',
-      description: 'Name of the binding (`r2_buckets` of the wrangler configuration).',
-      pattern: '^[A-Za-z_][A-Za-z0-9_]{0,127}$',
-      patternErrorMessage: 'expected the name of a binding, such as POLICIES',
-    },
-    key: {
-      type: 'string',
-      description: 'Name of the object.',
-      pattern: `^${OBJECT_KEY}$`,
-      patternErrorMessage: 'expected the name of an object, such as bundles/prod.json',
-    },
-  },
-} as const satisfies Schema
+const S3_URL = text(
+  new RegExp(`^s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]/${OBJECT_KEY}$`),
+  'expected s3://bucket/name/of/the/object',
+)
+const R2_KEY = text(
+  new RegExp(`^${OBJECT_KEY}$`),
+  'expected the name of an object, such as bundles/prod.json',
+)
+const BINDING = text(
+  /^[A-Za-z_][A-Za-z0-9_]{0,127}$/,
+  'expected the name of a binding, such as POLICIES',
+)
+const REGION = text(
+  /^[A-Za-z0-9][A-Za-z0-9-]*$/,
+  'expected a region such as eu-central-1, or auto for R2',
+)
 
-const KEY = {
-  type: 'object',
-  description: 'The key that bundles must be signed with: either kms or file.',
-  additionalProperties: false,
-  oneOf: [{ required: ['kms'] }, { required: ['file'] }],
-  properties: {
-    kms: {
-      type: 'string',
-      description: 'A signing key in AWS KMS. Functions read its public key, `bundle` signs there.',
-      pattern: '^awskms://\\S+$',
-      patternErrorMessage:
-        'expected awskms:///<key id, key ARN or alias/name>, or awskms://host/<…>',
-    },
-    file: {
-      type: 'string',
-      description:
+const R2 = z.strictObject({
+  binding: BINDING.describe('Name of the binding (`r2_buckets` of the wrangler configuration).'),
+  key: R2_KEY.describe('Name of the object.'),
+})
+
+const KEY = either(
+  [{ required: ['kms'] }, { required: ['file'] }],
+  z.strictObject({
+    kms: KMS_KEY.exactOptional().describe(
+      'A signing key in AWS KMS. Functions read its public key, `bundle` signs there.',
+    ),
+    file: file('policies.pub')
+      .exactOptional()
+      .describe(
         'File with the public key in PEM, relative to this one; it becomes part of the functions.',
-      pattern: '\\S',
-      patternErrorMessage: 'expected a file, such as policies.pub',
-    },
-  },
-} as const satisfies Schema
+      ),
+  }),
+)
 
-/** `policyBundle`. */
-export const POLICY_BUNDLE = {
-  type: 'object',
-  description:
-    'Load policies at run time from a file signed by `countersign bundle`. Set one of url, s3 and r2.',
-  additionalProperties: false,
-  required: ['key'],
-  oneOf: [{ required: ['url'] }, { required: ['s3'] }, { required: ['r2'] }],
-  properties: {
-    url: {
-      type: 'string',
-      description: 'URL of the file. Redirects are not followed.',
-      pattern:
-        '^(https://[a-zA-Z0-9.\\[\\]:-]+|http://(localhost|127\\.0\\.0\\.1|\\[::1\\])(:[0-9]{1,5})?)(/[^?#@\\s]*)?$',
-      patternErrorMessage:
-        'expected https://host[:port][/path] without user, query or fragment (http:// only for this machine itself)',
-    },
-    s3: {
-      type: 'string',
-      description: 'The file as an object in S3, read with the role of the functions.',
-      pattern: `^s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]/${OBJECT_KEY}$`,
-      patternErrorMessage: 'expected s3://bucket/name/of/the/object',
-    },
-    region: {
-      type: 'string',
-      description:
-        's3: region of the bucket; kms.region or that of the function when absent. With endpoint, the name that the store uses: auto for R2.',
-      pattern: '^[A-Za-z0-9][A-Za-z0-9-]*$',
-      patternErrorMessage: 'expected a region such as eu-central-1, or auto for R2',
-    },
-    endpoint: {
-      type: 'string',
-      description: 's3: an S3-compatible store or a VPC endpoint. Signed AWS requests go there.',
-      pattern:
-        '^(https://[a-z0-9.\\[\\]:-]+|http://(localhost|127\\.0\\.0\\.1|\\[::1\\])(:[0-9]{1,5})?)$',
-      patternErrorMessage:
-        'expected https://host[:port] without a path (http:// only for this machine itself)',
-    },
-    r2: R2,
-    key: KEY,
-    refreshSeconds: {
-      type: 'integer',
-      description:
+export const POLICY_BUNDLE = either(
+  [{ required: ['url'] }, { required: ['s3'] }, { required: ['r2'] }],
+  z.strictObject({
+    url: HTTPS_URL.exactOptional().describe('URL of the file. Redirects are not followed.'),
+    s3: S3_URL.exactOptional().describe(
+      'The file as an object in S3, read with the role of the functions.',
+    ),
+    region: REGION.exactOptional().describe(
+      's3: region of the bucket; kms.region or that of the function when absent. With endpoint, the name that the store uses: auto for R2.',
+    ),
+    endpoint: ORIGIN.exactOptional().describe(
+      's3: an S3-compatible store or a VPC endpoint. Signed AWS requests go there.',
+    ),
+    r2: R2.exactOptional().describe(
+      'Workers only: an object in a bucket that is bound to the Worker.',
+    ),
+    key: KEY.describe('The key that bundles must be signed with: either kms or file.'),
+    refreshSeconds: integer(MIN_POLICY_BUNDLE_REFRESH_MS / 1000, 86_400)
+      .default(60)
+      .describe(
         'Minimum time between checks for a new bundle. A review triggers the check but does not wait for it.',
-      minimum: MIN_POLICY_BUNDLE_REFRESH_MS / 1000,
-      maximum: 86_400,
-      default: 60,
-    },
-    maxAgeSeconds: {
-      type: 'integer',
-      description:
+      ),
+    maxAgeSeconds: integer(60, MAX_POLICY_BUNDLE_AGE_MS / 1000)
+      .default(3600)
+      .describe(
         'Raise an alarm when the store has not confirmed the policies for this long. They stay in force.',
-      minimum: 60,
-      maximum: MAX_POLICY_BUNDLE_AGE_MS / 1000,
-      default: 3600,
-    },
-    minSequence: {
-      type: 'integer',
-      description:
+      ),
+    minSequence: integer(1, Number.MAX_SAFE_INTEGER)
+      .exactOptional()
+      .describe(
         'Lowest sequence number that is accepted, even by a new instance. Raise it to revoke old bundles.',
-      minimum: 1,
-      maximum: Number.MAX_SAFE_INTEGER,
-    },
-    onUnavailable: {
-      type: 'string',
-      description:
+      ),
+    onUnavailable: z
+      .enum(['embedded', 'deny'])
+      .default('embedded')
+      .describe(
         'Until a bundle is loaded, use the embedded policies or deny every review. deny also applies once the bundle expires. A rejected bundle never replaces a good one.',
-      enum: ['embedded', 'deny'],
-      default: 'embedded',
-    },
-  },
-} as const satisfies Schema
+      ),
+  }),
+).check(checkFields(checkS3), checkFields(checkMaxAge))
+
+function checkS3(fields: Record<string, unknown>): Issue[] {
+  const { s3, region, endpoint } = fields
+  if (s3 === undefined) {
+    const foreign = ['region', 'endpoint'].filter((name) => name in fields)
+    return foreign.map((name) => ({ path: [name], message: 'is for s3 only' }))
+  }
+  // Without an endpoint the region becomes part of a host name of AWS.
+  if (endpoint !== undefined || typeof region !== 'string') return []
+  const rejection = rejectionOf(AWS_REGION, region)
+  return rejection ? [{ path: ['region'], message: `${rejection}, or an endpoint beside it` }] : []
+}
+
+function checkMaxAge({ refreshSeconds, maxAgeSeconds }: Record<string, unknown>): Issue[] {
+  if (typeof refreshSeconds !== 'number' || typeof maxAgeSeconds !== 'number') return []
+  const message = `must be twice refreshSeconds at least (${2 * refreshSeconds}): policies are that old before anything is wrong`
+  return maxAgeSeconds < 2 * refreshSeconds ? [{ path: ['maxAgeSeconds'], message }] : []
+}

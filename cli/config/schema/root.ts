@@ -1,4 +1,4 @@
-import type { FromSchema, Schema } from '../json-schema.ts'
+import * as z from 'zod'
 import { CLUSTER, PIN } from './cluster.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { EVENTS } from './events.ts'
@@ -7,104 +7,105 @@ import { OUTCOMES } from './outcomes.ts'
 import { POLICY_BUNDLE } from './policy-bundle.ts'
 import { REGISTRIES } from './registries.ts'
 import { REVOCATION, TRUST } from './signatures.ts'
-import { HOST } from './values.ts'
+import { HOST, listBy, set, text } from './values.ts'
 
-const EXCEPTIONS = {
-  type: 'object',
-  description: 'Restricts which policy exceptions apply.',
-  additionalProperties: false,
-  properties: {
-    namespaces: {
-      type: 'array',
-      description:
-        'Namespaces that may have exceptions; `*` or absent means all. Exceptions elsewhere are skipped with a warning.',
-      uniqueItems: true,
-      items: {
-        type: 'string',
-        pattern: '^(\\*|[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)$',
-        patternErrorMessage: 'expected the name of a namespace, or *',
-      },
-    },
-    crossNamespace: {
-      type: 'boolean',
-      description:
-        'Let an exception apply to namespaced policies of other namespaces, as in Kyverno.',
-    },
-  },
-} as const satisfies Schema
+const NAMESPACE = text(
+  /^(\*|[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)$/,
+  'expected the name of a namespace, or *',
+)
 
-const HTTP = {
-  type: 'object',
-  description:
-    'Hosts that policies may call with http.get and http.post. Without this section they can call none.',
-  additionalProperties: false,
-  required: ['allow'],
-  properties: {
-    allow: {
-      type: 'array',
-      description: 'Hosts that may be called over HTTPS, compared exactly.',
-      items: HOST,
-      uniqueItems: true,
-    },
-    plainHttp: {
-      type: 'array',
-      description: 'Hosts that may be called over plain HTTP, for development.',
-      items: HOST,
-      default: [],
-      uniqueItems: true,
-    },
-    namespacedPolicies: {
-      type: 'boolean',
-      description:
-        'Allow calls from namespaced policies too. Their authors can then send request data to these hosts.',
-      default: false,
-    },
-  },
-} as const satisfies Schema
+const EXCEPTIONS = z.strictObject({
+  namespaces: set(NAMESPACE)
+    .exactOptional()
+    .describe(
+      'Namespaces that may have exceptions; `*` or absent means all. Exceptions elsewhere are skipped with a warning.',
+    ),
+  crossNamespace: z
+    .boolean()
+    .exactOptional()
+    .describe('Let an exception apply to namespaced policies of other namespaces, as in Kyverno.'),
+})
 
-/** The JSON Schema of `countersign.yaml`, published as `infra/countersign.schema.json`. */
-export const CONFIG_SCHEMA = {
-  type: 'object',
-  description: 'Countersign: policies, keys, registries and the clusters that call.',
-  additionalProperties: false,
-  required: ['policies', 'endpoint', 'outcomes', 'clusters'],
-  properties: {
-    policies: {
-      type: 'string',
-      description: 'Folder with the policy documents, relative to this file.',
-      pattern: '\\S',
-      patternErrorMessage: 'expected a folder, such as policies',
-    },
-    ignoreOtherKinds: {
-      type: 'boolean',
-      description:
+/** Cloud metadata services, which hand out the machine's credentials. Kyverno blocks them too. */
+const METADATA_HOST =
+  /^(169\.254\.\d+\.\d+|metadata\.google\.internal|\[fd00:ec2::254\]|\[fe80:.*\])(:\d+)?$/
+
+const HTTP_HOST = HOST.refine(
+  (host) => !METADATA_HOST.test(host),
+  'gives out credentials of the machine: no policy may ask it',
+)
+
+const HTTP = z.strictObject({
+  allow: set(HTTP_HOST).describe('Hosts that may be called over HTTPS, compared exactly.'),
+  plainHttp: set(HTTP_HOST)
+    .default([])
+    .describe('Hosts that may be called over plain HTTP, for development.'),
+  namespacedPolicies: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Allow calls from namespaced policies too. Their authors can then send request data to these hosts.',
+    ),
+})
+
+/** `countersign.yaml`. */
+export const CONFIG = z
+  .strictObject({
+    policies: text(/\S/, 'expected a folder, such as policies').describe(
+      'Folder with the policy documents, relative to this file.',
+    ),
+    ignoreOtherKinds: z
+      .boolean()
+      .exactOptional()
+      .describe(
         'Skip documents that are neither image policies nor exceptions, with a warning. By default they are errors.',
-    },
-    exceptions: EXCEPTIONS,
-    pin: PIN,
-    endpoint: ENDPOINT,
-    outcomes: OUTCOMES,
-    kms: KMS,
-    registries: REGISTRIES,
-    trust: TRUST,
-    revocation: REVOCATION,
-    events: EVENTS,
-    metrics: {
-      type: 'boolean',
-      description:
+      ),
+    exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
+    pin: PIN.exactOptional().describe(
+      'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. workloads when absent.',
+    ),
+    endpoint: ENDPOINT.describe(
+      'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
+    ),
+    outcomes: OUTCOMES.describe(
+      'Settings of the seal, which carries verification results from mutate to validate.',
+    ),
+    kms: KMS.prefault({}).describe(
+      'Key services: AWS KMS for attestor keys and the sealing key, Vault for attestor keys.',
+    ),
+    registries: REGISTRIES.prefault({}).describe('Access to container registries.'),
+    trust: TRUST.exactOptional().describe(
+      'Sigstore trusted roots, which policies select by TUF mirror. The public-good root is included; an entry without mirror replaces it.',
+    ),
+    revocation: REVOCATION.exactOptional().describe(
+      'Revocation checks (OCSP and CRL) for Notary Project certificates. Without this section they are skipped.',
+    ),
+    events: EVENTS.prefault({}).describe(
+      'One event for each policy applied to a request, sent to the log and to sinks. Events never change a verdict.',
+    ),
+    metrics: z
+      .boolean()
+      .exactOptional()
+      .describe(
         'Lambda: metrics of each review in its line of the log, in CloudWatch embedded metric format, by cluster, phase and verdict; true when absent. CloudWatch bills each as a custom metric.',
-    },
-    http: HTTP,
-    policyBundle: POLICY_BUNDLE,
-    clusters: {
-      type: 'array',
-      description: 'The clusters that may call the functions.',
-      items: CLUSTER,
-      minItems: 1,
-      'x-uniqueKeys': ['name'],
-    },
-  },
-} as const satisfies Schema
+      ),
+    http: HTTP.exactOptional().describe(
+      'Hosts that policies may call with http.get and http.post. Without this section they can call none.',
+    ),
+    policyBundle: POLICY_BUNDLE.exactOptional().describe(
+      'Load policies at run time from a file signed by `countersign bundle`. Set one of url, s3 and r2.',
+    ),
+    clusters: listBy(['name'], CLUSTER)
+      .min(1)
+      .describe('The clusters that may call the functions.'),
+  })
+  .meta({
+    title: 'countersign.yaml',
+    description: 'Countersign: policies, keys, registries and the clusters that call.',
+  })
 
-/** The config file with defaults applied, before the checks that no schema can express. */
-export type ConfigDocument = FromSchema<typeof CONFIG_SCHEMA>
+/** The config file with defaults applied. */
+export type ConfigDocument = z.output<typeof CONFIG>
+
+/** What `npm run schema` publishes for editors. The annotation keeps it out of the command. */
+export const CONFIG_SCHEMA = /* @__PURE__ */ z.toJSONSchema(CONFIG, { io: 'input' })

@@ -1,64 +1,53 @@
-import type { Schema } from '../json-schema.ts'
-import { HOST } from './values.ts'
+import * as z from 'zod'
+import { isMirror, mirrorOf } from '../trust/mirror.ts'
+import { checkList, file, formatted, HOST, type Issue, set } from './values.ts'
 
-/** `trust`. */
-export const TRUST = {
-  type: 'array',
-  description:
-    'Sigstore trusted roots, which policies select by TUF mirror. The public-good root is included; an entry without mirror replaces it.',
-  minItems: 1,
-  maxItems: 16,
-  items: {
-    type: 'object',
-    additionalProperties: false,
-    required: ['trustedRoot'],
-    properties: {
-      mirror: {
-        type: 'string',
-        description: 'Address of the TUF repository; the public-good instance when absent.',
-        format: 'mirror',
-        patternErrorMessage:
-          'expected https://host[/path] without user, query or fragment (http:// only for this machine itself)',
-      },
-      trustedRoot: {
-        type: 'string',
-        description:
-          'File with the trusted root, relative to this one; `countersign trust` writes and refreshes it.',
-        pattern: '\\S',
-        patternErrorMessage: 'expected a file, such as trusted_root.json',
-      },
-      root: {
-        type: 'string',
-        description:
-          'File with the initial TUF root of the mirror, relative to this one. Policies that name a TUF root must name the same one.',
-        pattern: '\\S',
-        patternErrorMessage: 'expected a file, such as root.json',
-      },
-    },
-  },
-} as const satisfies Schema
+const MIRROR = formatted(
+  'mirror',
+  isMirror,
+  'expected https://host[/path] without user, query or fragment (http:// only for this machine itself)',
+)
 
-/** `revocation`. */
-export const REVOCATION = {
-  type: 'object',
-  description:
-    'Revocation checks (OCSP and CRL) for Notary Project certificates. Without this section they are skipped.',
-  additionalProperties: false,
-  required: ['mode'],
-  properties: {
-    mode: {
-      type: 'string',
-      description:
-        'skip: no check. softfail: reject revoked certificates. strict: also fail without an answer. The policy annotation countersign.dev/notary-revocation overrides it.',
-      enum: ['skip', 'softfail', 'strict'],
-    },
-    allow: {
-      type: 'array',
-      description:
-        'Non-public hosts of OCSP responders and CRLs that may be contacted, over HTTP or HTTPS as the certificate says.',
-      items: HOST,
-      minItems: 1,
-      uniqueItems: true,
-    },
-  },
-} as const satisfies Schema
+const TRUSTED_ROOT = z.strictObject({
+  mirror: MIRROR.exactOptional().describe(
+    'Address of the TUF repository; the public-good instance when absent.',
+  ),
+  trustedRoot: file('trusted_root.json').describe(
+    'File with the trusted root, relative to this one; `countersign trust` writes and refreshes it.',
+  ),
+  root: file('root.json')
+    .exactOptional()
+    .describe(
+      'File with the initial TUF root of the mirror, relative to this one. Policies that name a TUF root must name the same one.',
+    ),
+})
+
+export const TRUST = z.array(TRUSTED_ROOT).min(1).max(16).check(checkList(checkMirrors))
+
+/** Finds two entries for one mirror. An absent one is the public-good instance. */
+function checkMirrors(entries: unknown[]): Issue[] {
+  const mirrors = entries.map((entry) => {
+    const { mirror }: { mirror?: unknown } = Object(entry)
+    return mirror === undefined || typeof mirror === 'string' ? mirrorOf(mirror) : undefined
+  })
+  return mirrors.flatMap((mirror, index) => {
+    const first = mirrors.indexOf(mirror)
+    if (mirror === undefined || first === index) return []
+    const message = `is for the same mirror as trust[${first}]: keep the one whose trusted root counts`
+    return [{ path: [index], message }]
+  })
+}
+
+export const REVOCATION = z.strictObject({
+  mode: z
+    .enum(['skip', 'softfail', 'strict'])
+    .describe(
+      'skip: no check. softfail: reject revoked certificates. strict: also fail without an answer. The policy annotation countersign.dev/notary-revocation overrides it.',
+    ),
+  allow: set(HOST)
+    .min(1)
+    .exactOptional()
+    .describe(
+      'Non-public hosts of OCSP responders and CRLs that may be contacted, over HTTP or HTTPS as the certificate says.',
+    ),
+})

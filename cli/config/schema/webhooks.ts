@@ -1,80 +1,48 @@
-import type { Schema } from '../json-schema.ts'
+import * as z from 'zod'
 import { ENDPOINT } from './endpoint.ts'
+import { file, text } from './values.ts'
 
-const SELECTOR = {
-  type: 'object',
-  additionalProperties: false,
-  required: ['matchExpressions'],
-  properties: {
-    matchExpressions: {
-      type: 'array',
-      description:
-        'Label requirements, as in Kubernetes. Use In with one value in place of matchLabels.',
-      minItems: 1,
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['key', 'operator'],
-        properties: {
-          key: {
-            type: 'string',
-            description: 'Key of the label.',
-            pattern: '^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$',
-            patternErrorMessage: 'expected the key of a label',
-          },
-          operator: {
-            type: 'string',
-            description: 'How the label is tested.',
-            enum: ['In', 'NotIn', 'Exists', 'DoesNotExist'],
-          },
-          values: {
-            type: 'array',
-            description: 'For In and NotIn.',
-            minItems: 1,
-            items: {
-              type: 'string',
-              pattern: '^([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$',
-              patternErrorMessage: 'expected the value of a label',
-            },
-          },
-        },
-      },
-    },
-  },
-} as const satisfies Schema
+const LABEL_KEY = text(/^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$/, 'expected the key of a label')
+const LABEL_VALUE = text(
+  /^([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$/,
+  'expected the value of a label',
+)
+
+const REQUIREMENT = z.strictObject({
+  key: LABEL_KEY.describe('Key of the label.'),
+  operator: z.enum(['In', 'NotIn', 'Exists', 'DoesNotExist']).describe('How the label is tested.'),
+  values: z.array(LABEL_VALUE).min(1).exactOptional().describe('For In and NotIn.'),
+})
+
+const SELECTOR = z.strictObject({
+  matchExpressions: z
+    .array(REQUIREMENT)
+    .min(1)
+    .describe(
+      'Label requirements, as in Kubernetes. Use In with one value in place of matchLabels.',
+    ),
+})
 
 /** `webhooks` of a cluster. */
-export const WEBHOOKS = {
-  type: 'object',
-  description: 'Settings for the output of `countersign webhooks`. The functions do not use them.',
-  additionalProperties: false,
-  properties: {
-    namespaceSelector: {
-      ...SELECTOR,
-      description:
-        'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
-    },
-    objectSelector: {
-      ...SELECTOR,
-      description:
-        'Limits the webhooks to objects with these labels. Whoever creates an object chooses its labels, and so can opt out.',
-    },
-    excludeBootstrap: {
-      type: 'boolean',
-      description:
-        'Exclude Nodes and certificate signing requests from webhooks that fail closed, whatever the policies match.',
-    },
-    endpoint: {
-      ...ENDPOINT,
-      description:
-        'Overrides endpoint for this cluster, for example with the domain that requires client certificates.',
-    },
-    caFile: {
-      type: 'string',
-      description:
-        'PEM file with the CAs of all hosts of the endpoint, relative to this one; public CAs when absent.',
-      pattern: '\\S',
-      patternErrorMessage: 'expected a file, such as endpoint-ca.pem',
-    },
-  },
-} as const satisfies Schema
+export const WEBHOOKS = z.strictObject({
+  namespaceSelector: SELECTOR.exactOptional().describe(
+    'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
+  ),
+  objectSelector: SELECTOR.exactOptional().describe(
+    'Limits the webhooks to objects with these labels. Whoever creates an object chooses its labels, and so can opt out.',
+  ),
+  excludeBootstrap: z
+    .boolean()
+    .exactOptional()
+    .describe(
+      'Exclude Nodes and certificate signing requests from webhooks that fail closed, whatever the policies match.',
+    ),
+  endpoint: ENDPOINT.exactOptional().describe(
+    'Overrides endpoint for this cluster, for example with the domain that requires client certificates.',
+  ),
+  caFile: file('endpoint-ca.pem')
+    .exactOptional()
+    .describe(
+      'PEM file with the CAs of all hosts of the endpoint, relative to this one; public CAs when absent.',
+    ),
+})

@@ -222,6 +222,19 @@ describe('parseConfig', () => {
       having('clusters', [{ name: 'a', tokens: ['abc', hash('a'), hash('b')] }]),
       ['clusters[0].tokens', 'clusters[0].tokens[0]'],
     ],
+    [
+      'a repeated name beside a fraction and a value of the wrong type',
+      having('clusters', [
+        { name: 'a', tokens: [hash('a')], timeouts: { mutateSeconds: 1.5 } },
+        { name: 'a', tokens: 7 },
+      ]),
+      ['clusters[1].name', 'clusters[0].timeouts.mutateSeconds', 'clusters[1].tokens'],
+    ],
+    [
+      'a string in place of a list once',
+      having('clusters', [{ name: 'a', tokens: hash('a') }]),
+      ['clusters[0].tokens'],
+    ],
     ['no token', having('clusters', [{ name: 'a', tokens: [] }]), ['clusters[0].tokens']],
     [
       'ranges that are none',
