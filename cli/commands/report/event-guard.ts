@@ -1,78 +1,65 @@
+import * as z from 'zod'
 import type { AppliedReason } from '#shared/engine/types.ts'
-import { isRecord, own } from '#shared/policy/document/shape.ts'
+import { isRecord } from '#shared/policy/document/shape.ts'
 import { EVENT_STATUSES, type PolicyEvent } from '#shared/reports/event.ts'
 
-type Guard = (value: unknown) => boolean
+const text = z.string()
+const optionalText = text.optional()
 
-const text: Guard = (value) => typeof value === 'string'
-const count: Guard = (value) => Number.isSafeInteger(value)
-const optional =
-  (check: Guard): Guard =>
-  (value) =>
-    value === undefined || check(value)
-const oneOf =
-  (...words: readonly unknown[]): Guard =>
-  (value) =>
-    words.includes(value)
-const list =
-  (check: Guard): Guard =>
-  (value) =>
-    Array.isArray(value) && value.every(check)
-const record = (fields: Readonly<Record<string, Guard>>): Guard => {
-  const checks = Object.entries(fields)
-  return (value) => isRecord(value) && checks.every(([name, check]) => check(own(value, name)))
-}
-const texts: Guard = (value) => isRecord(value) && Object.values(value).every(text)
-
-const REASONS = list(
-  record({ image: text, attestor: text, attestation: optional(text), reason: text }),
+/** `z.record` is not used, because it skips a member named `__proto__`. */
+const PROPERTIES = z.custom(
+  (value) => isRecord(value) && Object.values(value).every((each) => typeof each === 'string'),
 )
 
-const EVENT: Guard = record({
-  event: oneOf('policy'),
+const REASONS = z.array(
+  z.object({ image: text, attestor: text, attestation: optionalText, reason: text }),
+)
+
+const EVENT = z.object({
+  event: z.literal('policy'),
   id: text,
-  time: (value) => typeof value === 'string' && !Number.isNaN(Date.parse(value)),
+  time: text.refine((time) => !Number.isNaN(Date.parse(time))),
   cluster: text,
-  phase: oneOf('mutate', 'validate', 'image-review'),
+  phase: z.enum(['mutate', 'validate', 'image-review']),
   uid: text,
-  operation: optional(oneOf('CREATE', 'UPDATE', 'DELETE', 'CONNECT')),
-  resource: record({
+  operation: z.enum(['CREATE', 'UPDATE', 'DELETE', 'CONNECT']).optional(),
+  resource: z.object({
     group: text,
     version: text,
     resource: text,
-    subresource: optional(text),
+    subresource: optionalText,
     kind: text,
-    namespace: optional(text),
-    name: optional(text),
-    generateName: optional(text),
-    uid: optional(text),
+    namespace: optionalText,
+    name: optionalText,
+    generateName: optionalText,
+    uid: optionalText,
   }),
-  dryRun: optional(oneOf(true)),
-  verdict: oneOf('allow', 'deny'),
-  policy: optional(text),
-  policyKind: optional(text),
-  autogen: optional(text),
-  rule: optional(text),
-  policyHash: optional(text),
-  status: oneOf(...EVENT_STATUSES),
-  action: oneOf('deny', 'warn', 'audit', 'allow'),
-  message: optional(text),
-  properties: optional(texts),
-  images: list(record({ image: text, digest: optional(text), verifiedBy: list(text) })),
-  reasons: optional(REASONS),
-  exceptions: optional(list(text)),
-  checks: record({ sealed: count, cached: count, live: count }),
-  seal: optional(text),
-  ms: (value) => typeof value === 'number',
+  dryRun: z.literal(true).optional(),
+  verdict: z.enum(['allow', 'deny']),
+  policy: optionalText,
+  policyKind: optionalText,
+  autogen: optionalText,
+  rule: optionalText,
+  policyHash: optionalText,
+  status: z.enum(EVENT_STATUSES),
+  action: z.enum(['deny', 'warn', 'audit', 'allow']),
+  message: optionalText,
+  properties: PROPERTIES.optional(),
+  images: z.array(z.object({ image: text, digest: optionalText, verifiedBy: z.array(text) })),
+  reasons: REASONS.optional(),
+  exceptions: z.array(text).optional(),
+  checks: z.object({ sealed: z.int(), cached: z.int(), live: z.int() }),
+  seal: optionalText,
+  ms: z.number(),
   deployment: text,
 })
 
 /** Checks the presence and type of every member of a PolicyEvent. */
 export function isEvent(value: unknown): value is PolicyEvent {
-  return EVENT(value)
+  return EVENT.safeParse(value).success
 }
 
 /** Checks the `reasons` of a decision line. */
 export function isReasonList(value: unknown): value is AppliedReason[] {
-  return REASONS(value)
+  return REASONS.safeParse(value).success
 }
