@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net'
+import * as der from '#cli/crypto/der.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
-import * as der from './der.ts'
-import { toPem } from './pem.ts'
 import { commonName, ECDSA_SHA256, extension } from './x509.ts'
 
 /** A certificate authority and one server certificate under it, all PEM. */

@@ -1,4 +1,4 @@
-import * as der from './der.ts'
+import * as der from '#cli/crypto/der.ts'
 
 /** The AlgorithmIdentifier of ecdsa-with-SHA256. */
 export const ECDSA_SHA256 = der.sequence(der.oid('1.2.840.10045.4.3.2'))

@@ -13,7 +13,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/scan': '* < read blame images waivers < cluster < judge < fix reports',
   functions: 'deployment < adapters < door events < policy-bundle < apps < runtimes',
-  cli: 'files < config < signing < emulators < pages module < common commands < *',
+  cli: 'files crypto http < config < signing < emulators < pages module < common commands < *',
 }
 
 /** Folders that only the command line runs: no deployed function imports them, not even their types. */

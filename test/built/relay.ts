@@ -1,8 +1,8 @@
 import http, { type IncomingMessage, type ServerResponse } from 'node:http'
 import https from 'node:https'
 import { buffer } from 'node:stream/consumers'
-import { closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
 /** Headers that are about one connection, not about the message. */

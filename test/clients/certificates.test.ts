@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { uri } from '#test/fakes/fulcio.ts'

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
-import { toPem } from '#cli/emulators/pem.ts'
+import * as der from '#cli/crypto/der.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import { clusterPolicy, imagePolicy, migrated } from '#test/cli/commands/migrate/world.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'

@@ -6,8 +6,8 @@ import {
   KMSClient,
 } from '@aws-sdk/client-kms'
 import { beforeAll, expect, test } from 'vitest'
+import { toPem } from '#cli/crypto/pem.ts'
 import { startKms } from '#cli/emulators/kms/server.ts'
-import { toPem } from '#cli/emulators/pem.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'

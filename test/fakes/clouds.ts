@@ -1,9 +1,9 @@
 import { type KeyObject, randomBytes, verify } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
-import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import { answer, type RegistryReply } from '#cli/emulators/registry/answer.ts'
 import { RegistryFaults } from '#cli/emulators/registry/faults.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
 /** The accounts that the fake providers accept. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
-import { closeServer, listenLocally, pour } from '#cli/emulators/loopback.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { ClusterStore, hasLabels, identityOf, RESOURCES } from './cluster-store.ts'
 

@@ -1,5 +1,5 @@
 import { createServer, type IncomingHttpHeaders } from 'node:http'
-import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 
 export interface EndpointRequest {
   params: URLSearchParams

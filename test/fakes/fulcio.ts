@@ -1,4 +1,4 @@
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { digestOf, type Pair, signWith, spkiOf, uint } from '#cli/emulators/sigstore/keys.ts'
 import { concat, utf8 } from '#shared/bytes.ts'
 import { type CertificateOptions, extension, type Minted, mint } from '#test/fakes/pki.ts'

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
-import { closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import { answer, type RegistryReply } from '#cli/emulators/registry/answer.ts'
 import { RegistryFaults } from '#cli/emulators/registry/faults.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
 export interface ObjectStoreOptions {

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import type { Bytes } from '#shared/bytes.ts'
 
 /** Builds X.509 certificates; tests can corrupt every part. */

@@ -1,6 +1,6 @@
 import { ok } from 'node:assert'
 import { createPublicKey, verify, X509Certificate } from 'node:crypto'
-import { toPem } from '#cli/emulators/pem.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { digestOf, newPair } from '#cli/emulators/sigstore/keys.ts'
 import type { LogSubmission } from '#cli/emulators/sigstore/log.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
 import {
   algorithm,

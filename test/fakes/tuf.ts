@@ -1,6 +1,6 @@
 import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 import { createServer } from 'node:http'
-import { closeServer, listenLocally, pour } from '#cli/emulators/loopback.ts'
+import { closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { canonicalJson, type JsonValue } from '#shared/json.ts'
 

@@ -2,16 +2,12 @@ import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { catchAll } from '#cli/emulators/apiserver/configuration.ts'
 import { type OtherWebhook, replyOf } from '#cli/emulators/apiserver/other-webhook.ts'
 import { chainOf } from '#cli/emulators/apiserver/server.ts'
-import {
-  type Submission,
-  toAdmissionRequest,
-  toChainRequest,
-} from '#cli/emulators/apiserver/submission.ts'
 import type { SignedImage } from '#cli/emulators/publish/formats.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
 import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { type Submission, toAdmissionRequest, toChainRequest } from '#cli/http/submission.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import { type Phase, toReview } from '#shared/admission/response.ts'

@@ -1,4 +1,4 @@
-import { toAdmissionRequest } from '#cli/emulators/apiserver/submission.ts'
+import { toAdmissionRequest } from '#cli/http/submission.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { annotationOf, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { sealContext } from '#shared/seal/context.ts'

@@ -1,4 +1,4 @@
-import { toAdmissionRequest } from '#cli/emulators/apiserver/submission.ts'
+import { toAdmissionRequest } from '#cli/http/submission.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { fromBase64Url, fromUtf8, utf8 } from '#shared/bytes.ts'
 import type { JsonObject } from '#shared/json.ts'

@@ -1,4 +1,4 @@
-import { type AcceptedResponse, acceptedResponse } from '#cli/emulators/apiserver/response.ts'
+import { type AcceptedResponse, acceptedResponse } from '#cli/http/admission-response.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'

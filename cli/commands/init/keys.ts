@@ -1,4 +1,4 @@
-import { toPem } from '#cli/emulators/pem.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import { PRIVATE_KEY_FILE, PUBLIC_KEY_FILE } from './files.ts'
 import { type NewFile, SECRET_MODE } from './write.ts'
 

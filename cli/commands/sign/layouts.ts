@@ -5,7 +5,7 @@ import {
   type Signer,
   type Witness,
 } from '@sigstore/sign'
-import { toPem } from '#cli/emulators/pem.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import { type Attached, attachLayer, attachReferrer } from '#cli/signing/attach.ts'
 import {
   bundleReferrer,

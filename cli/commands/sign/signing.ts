@@ -1,6 +1,6 @@
 import { badInput } from '#cli/common/faults.ts'
 import type { Io } from '#cli/common/io.ts'
-import { toPem } from '#cli/emulators/pem.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import type { Attached } from '#cli/signing/attach.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'

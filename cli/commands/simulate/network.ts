@@ -1,5 +1,5 @@
 import { badInput, suggestion } from '#cli/common/faults.ts'
-import { httpsAnswerer } from '#cli/emulators/apiserver/https.ts'
+import { httpsAnswerer } from '#cli/http/webhook-client.ts'
 import type { Answerer, HookCall, HookReply } from '#shared/apiserver/answerer.ts'
 import type { ClusterState } from '#shared/apiserver/context.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'

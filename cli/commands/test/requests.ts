@@ -1,4 +1,4 @@
-import { toAdmissionRequest } from '#cli/emulators/apiserver/submission.ts'
+import { toAdmissionRequest } from '#cli/http/submission.ts'
 import type { AdmissionRequest, UserInfo } from '#shared/admission/types.ts'
 import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 

@@ -1,9 +1,9 @@
+import { type AcceptedResponse, acceptedResponse } from '#cli/http/admission-response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { HookReply } from '#shared/apiserver/answerer.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { MeterReading } from './meter.ts'
-import { type AcceptedResponse, acceptedResponse } from './response.ts'
 
 /** Where in the chain a call was made; `reinvoke` is the second and last round of a mutating webhook. */
 export type ChainStage = 'mutate' | 'reinvoke' | 'validate'

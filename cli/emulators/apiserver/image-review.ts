@@ -1,3 +1,4 @@
+import type { HttpsAnswerer } from '#cli/http/webhook-client.ts'
 import type { HookReply } from '#shared/apiserver/answerer.ts'
 import {
   type AdmissionPlugin,
@@ -17,7 +18,6 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
-import type { HttpsAnswerer } from './https.ts'
 import { type MeterReading, metered } from './meter.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */

@@ -1,3 +1,5 @@
+import { type Submission, toChainRequest } from '#cli/http/submission.ts'
+import { httpsAnswerer } from '#cli/http/webhook-client.ts'
 import type { Answerer, HookReply } from '#shared/apiserver/answerer.ts'
 import type { AdmissionPlugin } from '#shared/apiserver/context.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
@@ -5,7 +7,6 @@ import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { callsOf, type WebhookCall } from './calls.ts'
 import { type CalledWebhook, catchAll } from './configuration.ts'
-import { httpsAnswerer } from './https.ts'
 import {
   createReviewPlugin,
   type ReviewPluginCall,
@@ -13,7 +14,6 @@ import {
 } from './image-review.ts'
 import { type MeterReading, metered } from './meter.ts'
 import { type OtherWebhook, replyOf } from './other-webhook.ts'
-import { type Submission, toChainRequest } from './submission.ts'
 
 /** The final outcome of one submission. */
 export interface Admission {

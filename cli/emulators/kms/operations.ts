@@ -1,5 +1,5 @@
 import { createHash, sign, timingSafeEqual, verify } from 'node:crypto'
-import { type DigestScheme, signDigest, verifyDigest } from './digest.ts'
+import { type DigestScheme, signDigest, verifyDigest } from '#cli/crypto/digest.ts'
 import { KmsError } from './error.ts'
 import { type KeyStore, type LocalKey, macOf, privateKeyOf, publicKeyOf } from './store.ts'
 

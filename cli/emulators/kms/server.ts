@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import { bodyOf, closeServer, listenLocally } from '../loopback.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { KmsError } from './error.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'

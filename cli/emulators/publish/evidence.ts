@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { toPem } from '#cli/crypto/pem.ts'
 import { evidenceAnnotations, type PromisedEntry } from '#cli/signing/formats.ts'
 import { toBase64 } from '#shared/bytes.ts'
-import { toPem } from '../pem.ts'
 import type { LocalSigstore, SigstoreBundleOptions } from '../sigstore/authority.ts'
 import type { LeafOptions } from '../sigstore/certificate.ts'
 import type { Document } from '../sigstore/log.ts'

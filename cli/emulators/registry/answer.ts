@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import { pour } from '../loopback.ts'
+import { pour } from '#cli/http/loopback.ts'
 import type { RegistryFault } from './faults.ts'
 
 /** A complete answer before it is sent. */

@@ -6,7 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import { bodyOf, closeServer, listenLocally } from '../loopback.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { answer, type RegistryReply } from './answer.ts'
 import { type RegistryAuth, RegistryGate } from './auth.ts'
 import { RegistryFaults } from './faults.ts'

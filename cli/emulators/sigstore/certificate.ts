@@ -1,5 +1,5 @@
+import * as der from '#cli/crypto/der.ts'
 import { concat, utf8 } from '#shared/bytes.ts'
-import * as der from '../der.ts'
 import { commonName, ECDSA_SHA256, extension } from '../x509.ts'
 import { digestOf, type Pair, signWith, spkiOf, uint } from './keys.ts'
 

@@ -1,5 +1,5 @@
+import { toPem } from '#cli/crypto/pem.ts'
 import { concat, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import { toPem } from '../pem.ts'
 import { digestOf, type Pair, signWith, spkiOf } from './keys.ts'
 
 /** Rekor v1 and v2 entries of a local Sigstore. */

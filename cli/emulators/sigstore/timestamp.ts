@@ -1,5 +1,5 @@
+import * as der from '#cli/crypto/der.ts'
 import { utf8 } from '#shared/bytes.ts'
-import * as der from '../der.ts'
 import { ECDSA_SHA256 } from '../x509.ts'
 import { nameOf, SHA256 } from './certificate.ts'
 import { digestOf, type Pair, signWith } from './keys.ts'

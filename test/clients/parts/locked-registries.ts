@@ -1,7 +1,7 @@
 import { sign, X509Certificate } from 'node:crypto'
 import { createServer } from 'node:http'
-import { closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'
 import { serveRegistry } from './registries.ts'
 

@@ -1,5 +1,5 @@
 import { createServer, request as forward } from 'node:http'
-import { closeServer, listenLocally } from '#cli/emulators/loopback.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'
 
 /** A proxy before a registry. */

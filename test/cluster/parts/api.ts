@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
-import { bodyOf } from '#cli/emulators/loopback.ts'
+import { bodyOf } from '#cli/http/loopback.ts'
 
 /** Sends one request to an API server and gives the body of its answer. Throws what the server refuses. */
 export type Api = (method: 'GET' | 'POST' | 'PATCH', path: string, body?: object) => Promise<string>

@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
-import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Api } from './api.ts'
 import type { KubeObject } from './objects.ts'
 import type { Workspace } from './workspace.ts'

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { createServer } from 'node:http'
-import { closeServer, listenLocally } from '#cli/emulators/loopback.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 
 const PORTS_PER_WORKER = 1000
 const FIRST = 10_000 + (Number(process.env.VITEST_POOL_ID ?? 0) % 16) * PORTS_PER_WORKER

@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
-import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Answerer, HookCall } from '#shared/apiserver/answerer.ts'
 import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
 import { stringAt } from '#shared/apiserver/fields.ts'

@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
-import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { GroupVersionResource } from '#shared/admission/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Api } from './api.ts'

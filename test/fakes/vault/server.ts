@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import { bodyOf, closeServer, listenLocally } from '#cli/emulators/loopback.ts'
+import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { type TransitCall, TransitKey, VaultError } from './store.ts'
 
 /** A fault to inject. */

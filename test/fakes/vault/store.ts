@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPair, type KeyObject, sign, verify } from 'node:crypto'
 import { promisify } from 'node:util'
-import { signDigest, verifyDigest } from '#cli/emulators/kms/digest.ts'
+import { signDigest, verifyDigest } from '#cli/crypto/digest.ts'
 
 /** An error the way Vault answers it: an HTTP status and a list of messages. */
 export class VaultError extends Error {

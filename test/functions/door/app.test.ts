@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
-import { acceptedResponse } from '#cli/emulators/apiserver/response.ts'
+import { acceptedResponse } from '#cli/http/admission-response.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { type AppOptions, createApp } from '#functions/door/app.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { acceptedResponse } from '#cli/emulators/apiserver/response.ts'
+import { acceptedResponse } from '#cli/http/admission-response.ts'
 import {
   admitted,
   denied,

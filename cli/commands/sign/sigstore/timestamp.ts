@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Witness } from '@sigstore/sign'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { type Bytes, equal } from '#shared/bytes.ts'
 import { TAG } from '#shared/signature/der.ts'
 import { DerReader, smallInteger } from '#shared/signature/x509/reader.ts'

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { closeServer, listenLocally } from '#cli/emulators/loopback.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { type AwsKmsOptions, createAwsKms } from '#functions/adapters/kms/aws.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { KMS_CALL_TIMEOUT_MS, KMS_KEY_TTL_MS, KMS_STALE_MS } from '#shared/limits/kms.ts'

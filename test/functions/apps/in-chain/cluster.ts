@@ -1,5 +1,5 @@
 import { chainOf } from '#cli/emulators/apiserver/server.ts'
-import { type Submission, toChainRequest } from '#cli/emulators/apiserver/submission.ts'
+import { type Submission, toChainRequest } from '#cli/http/submission.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'

@@ -1,4 +1,4 @@
-import type { Submission } from '#cli/emulators/apiserver/submission.ts'
+import type { Submission } from '#cli/http/submission.ts'
 import { nameOf, objectAt, objectsAt, withMetadata } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Random } from '#test/generator/random.ts'

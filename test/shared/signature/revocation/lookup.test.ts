@@ -1,7 +1,7 @@
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { encodeRequest, readOcsp } from '#shared/signature/revocation/ocsp.ts'
 import type { CertificateStatus } from '#shared/signature/revocation/types.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { authorityOf, mintSigner, type SignerOptions, SignerWorld } from '#test/fakes/fulcio.ts'
 import {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { extensionId, identityOf } from '#shared/signature/sigstore/fulcio.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { digestOf, newPair, type Pair, pairOf, spkiOf } from '#cli/emulators/sigstore/keys.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { mintSigner, type SctOptions, SignerWorld } from '#test/fakes/fulcio.ts'

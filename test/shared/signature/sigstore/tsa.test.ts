@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/emulators/der.ts'
+import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { acceptedResponse } from '#cli/emulators/apiserver/response.ts'
+import { acceptedResponse } from '#cli/http/admission-response.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonValue } from '#shared/json.ts'
 

@@ -2,9 +2,9 @@ import http, { type RequestListener } from 'node:http'
 import https from 'node:https'
 import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { httpsAnswerer } from '#cli/emulators/apiserver/https.ts'
-import { bodyOf, closeServer, listenLocally, pour } from '#cli/emulators/loopback.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { bodyOf, closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
+import { httpsAnswerer } from '#cli/http/webhook-client.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 
 const GZIP = { 'content-encoding': 'gzip' }

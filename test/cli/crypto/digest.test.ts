@@ -1,7 +1,7 @@
 import { createHash, generateKeyPairSync, sign, verify } from 'node:crypto'
 import { p256 } from '@noble/curves/nist.js'
 import { describe, expect, test } from 'vitest'
-import { signDigest, verifyDigest } from '#cli/emulators/kms/digest.ts'
+import { signDigest, verifyDigest } from '#cli/crypto/digest.ts'
 
 const MESSAGE = Buffer.from('a release')
 const digestOf = (hash: string, message = MESSAGE) => createHash(hash).update(message).digest()
