@@ -163,7 +163,7 @@ describe('the checks of the architecture', () => {
     ['shared/policy/match.ts', 'shared/policy/document/shape.ts', true],
     ['shared/json.ts', 'shared/cel/ast.ts', true],
     ['shared/cluster/http.ts', 'shared/registry/fetch.ts', false],
-    ['functions/door/app.ts', 'cli/config/parse.ts', true],
+    ['functions/app.ts', 'cli/config/parse.ts', true],
   ])('an import from %s of %s goes upward: %s', (from, to, expected) => {
     expect(isUpward({ from, to })).toBe(expected)
   })

@@ -1,6 +1,6 @@
+import { logFault } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { logFault } from '#functions/door/fault.ts'
 import { type PolicyEvent, policyEvents } from '#shared/reports/event.ts'
 import type { SinkSet } from './sinks.ts'
 import type { EmitEvents } from './types.ts'

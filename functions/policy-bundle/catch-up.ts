@@ -1,7 +1,7 @@
 import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
 import { SHARED_BUNDLE_RETRY_MS } from '#shared/limits/policy-bundle.ts'
 
-/** What catching up needs from the keeper of the policies. */
+/** What catching up needs from the refresher. */
 export interface Follower {
   /** The sequence of the policy bundle in use. */
   sequence(): number | undefined

@@ -1,27 +1,28 @@
-import { type App, faultReply } from '#functions/door/exchange.ts'
-import type { FollowOptions } from './keeper.ts'
+import { logFault } from '#functions/adapters/log.ts'
+import { INTERNAL_ERROR } from '#functions/middleware/http.ts'
+import type { FollowOptions, RefreshableApp } from './refresher.ts'
 
 /**
  * The app for a config with `policyBundle`. Each request is handled, start to finish, with the
- * policies that are current when it arrives. The keeper is created on the first request.
+ * policies that are current when it arrives.
  */
-export function followBundles(options: FollowOptions): App {
-  let keeper: App | undefined
+export function followBundles(options: FollowOptions): RefreshableApp {
+  // The refresher is created on first use, because it counts the age of its policies from then, and a
+  // provisioned function may start hours before its first request.
+  let refresher: RefreshableApp | undefined
   const load = async () => {
-    const { createKeeper } = await import('./keeper.ts')
-    keeper ??= createKeeper(options)
-    return keeper
+    const { createRefresher } = await import('./refresher.ts')
+    refresher ??= createRefresher(options)
+    return refresher
   }
   return {
-    // Only its code: a keeper counts the age of its policies from its creation, and a provisioned
-    // function may start hours before its first request.
-    loadAhead: () => import('./keeper.ts'),
-    refresh: async () => (await load()).refresh?.(),
-    async answer(incoming) {
+    refresh: async () => (await load()).refresh(),
+    async fetch(request, bindings) {
       try {
-        return await (keeper ?? (await load())).answer(incoming)
+        return await (refresher ?? (await load())).fetch(request, bindings)
       } catch (thrown) {
-        return faultReply(thrown, options.platform.log)
+        logFault(options.platform.log, thrown, 'answering')
+        return INTERNAL_ERROR
       }
     },
   }

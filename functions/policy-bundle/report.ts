@@ -1,4 +1,4 @@
-import { METRICS_NAMESPACE } from '#functions/door/metrics.ts'
+import { METRICS_NAMESPACE } from '#functions/middleware/metrics.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { Accepted } from './accept.ts'
 

@@ -1,8 +1,8 @@
-import { createServer as createHttpServer, type Server } from 'node:http'
+import { createServer as createHttpServer, type Server, type ServerResponse } from 'node:http'
 import { createServer as createHttpsServer, Server as HttpsServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
-import type { App } from '#functions/door/exchange.ts'
-import { answerMessage } from './node-exchange.ts'
+import type { App } from '#functions/middleware/http.ts'
+import { toRequestListener } from './node-listener.ts'
 
 /** All PEM. */
 export interface ServerTls {
@@ -26,6 +26,7 @@ export interface NodeServerOptions {
 export interface ConnectionServer {
   /** Takes over a connection that nobody has read from. False once it is closing. */
   accept(socket: Socket): boolean
+  requests: Pick<RequestsInFlight, 'size' | 'drained'>
   /** For the connections to come; open ones go on as they began. */
   useTls(tls: ServerTls): void
   /** Stops accepting connections and resolves once in-flight responses are sent. */
@@ -75,13 +76,15 @@ function createServer({ app, tls }: NodeServerOptions): ConnectionServer & { ser
     tls === undefined
       ? createHttpServer(timeouts)
       : createHttpsServer({ ...tlsOptions(tls), ...timeouts })
-  server.on('request', (message, response) => void answerMessage(app, message, response))
+  const listener = toRequestListener(app)
+  const requests = new RequestsInFlight()
+  server.on('request', (message, response) => requests.add(response, listener(message, response)))
   server.keepAliveTimeout = KEEP_ALIVE_MS
-  const inFlight = countRequests(server)
-  const { hangUp, allClosed } = trackConnections(server)
+  const { hangUp, allClosed } = trackConnections(server, () => requests.sweep())
   let isClosing = false
   return {
     server,
+    requests,
     accept: (socket) => !isClosing && server.emit('connection', socket),
     useTls: (next) => {
       if (server instanceof HttpsServer) server.setSecureContext(tlsOptions(next))
@@ -90,7 +93,7 @@ function createServer({ app, tls }: NodeServerOptions): ConnectionServer & { ser
     close: async () => {
       isClosing = true
       const closed = new Promise<void>((resolve) => server.close(() => resolve()))
-      inFlight.whenNone(hangUp)
+      requests.onceResponsesEnd(hangUp)
       // The server itself waits only for connections from its own port.
       await Promise.all([closed, allClosed()])
     },
@@ -105,11 +108,14 @@ function tlsOptions({ clientCa, ...own }: ServerTls) {
 }
 
 /** `closeAllConnections` alone misses those that are still in the TLS handshake. */
-function trackConnections(server: Server) {
+function trackConnections(server: Server, onClose: () => void) {
   const open = new Set<Socket>()
   server.on('connection', (socket) => {
     open.add(socket)
-    socket.once('close', () => open.delete(socket))
+    socket.once('close', () => {
+      open.delete(socket)
+      onClose()
+    })
   })
   return {
     hangUp(): void {
@@ -123,22 +129,56 @@ function trackConnections(server: Server) {
   }
 }
 
-/** Counts a server's in-flight requests. */
-function countRequests(server: Server) {
-  let count = 0
-  let then: (() => void) | undefined
-  server.on('request', (_, response) => {
-    count++
-    response.once('close', () => {
-      count--
-      if (count === 0) then?.()
-    })
-  })
-  return {
-    /** Calls `work` as soon as no request is in flight. */
-    whenNone(work: () => void): void {
-      if (count === 0) work()
-      else then = work
-    },
+interface RequestState {
+  response: ServerResponse
+  /** True until the app has replied. */
+  isRunning: boolean
+  /** True until the response is sent or the caller has left. */
+  isOpen: boolean
+}
+
+/** A server's requests, each until the app has replied and its response has ended. */
+class RequestsInFlight {
+  readonly #requests = new Set<RequestState>()
+  readonly #waiting: { isMet: () => boolean; work: () => void }[] = []
+
+  get size(): number {
+    return this.#requests.size
+  }
+
+  add(response: ServerResponse, replied: Promise<void>): void {
+    const request = { response, isRunning: true, isOpen: true }
+    this.#requests.add(request)
+    response.once('close', () => this.#end(request, 'isOpen'))
+    const end = () => this.#end(request, 'isRunning')
+    replied.then(end, end)
+  }
+
+  /** Node emits no `close` for a pipelined response that was still queued when its connection closed. */
+  sweep(): void {
+    for (const request of this.#requests) {
+      if (request.response.req.socket.destroyed) this.#end(request, 'isOpen')
+    }
+  }
+
+  /** Calls `work` as soon as no caller waits for a response. */
+  onceResponsesEnd(work: () => void): void {
+    this.#once(() => ![...this.#requests].some(({ isOpen }) => isOpen), work)
+  }
+
+  /** Resolves when no request is left, not even one whose caller has gone. */
+  drained(): Promise<void> {
+    return new Promise((resolve) => this.#once(() => this.size === 0, resolve))
+  }
+
+  #once(isMet: () => boolean, work: () => void): void {
+    if (isMet()) work()
+    else this.#waiting.push({ isMet, work })
+  }
+
+  #end(request: RequestState, state: 'isRunning' | 'isOpen'): void {
+    request[state] = false
+    if (!request.isRunning && !request.isOpen) this.#requests.delete(request)
+    for (const { isMet, work } of this.#waiting.splice(0)) this.#once(isMet, work)
   }
 }

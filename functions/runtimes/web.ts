@@ -1,20 +1,16 @@
-import type { App, BodySource, Transport } from '#functions/door/exchange.ts'
+import type { App, Bindings, BodySource } from '#functions/middleware/http.ts'
 
-/** An app's response to a `Request`, for runtimes that speak in web objects. */
-export async function answerRequest(
+/** Calls an app with a `Request` and returns a `Response`, as a Worker must. */
+export async function handleRequest(
   app: App,
   request: Request,
-  transport: Transport = {},
+  bindings: Partial<Bindings> = {},
 ): Promise<Response> {
-  const { method, url } = request
-  const { status, headers, body } = await app.answer({
-    method,
-    url,
-    header: (name) => request.headers.get(name) ?? undefined,
+  const { status, headers, body } = await app.fetch(request, {
     body: request.body === null ? '' : sourceOf(request.body),
-    ...transport,
+    ...bindings,
   })
-  return new Response(method === 'HEAD' || body === '' ? null : body, { status, headers })
+  return new Response(request.method === 'HEAD' || body === '' ? null : body, { status, headers })
 }
 
 function sourceOf(stream: ReadableStream<Uint8Array>): BodySource {

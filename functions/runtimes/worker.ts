@@ -1,15 +1,15 @@
 import { text } from 'countersign:deployment'
 import { type TlsClientAuth, verifiedCertificate } from '#functions/adapters/certificate-worker.ts'
 import { portableHash } from '#functions/adapters/hash-portable.ts'
+import { jsonLog } from '#functions/adapters/log.ts'
 import type { EnvVars } from '#functions/adapters/ports.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
+import { createApp } from '#functions/app.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
-import type { App } from '#functions/door/exchange.ts'
-import { jsonLog } from '#functions/door/log.ts'
+import type { App } from '#functions/middleware/http.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES, MAX_WORKER_REVIEW_MEMORY_BYTES } from '#shared/limits/review.ts'
-import { answerRequest } from './web.ts'
+import { ALL_PHASES } from './all-phases.ts'
+import { handleRequest } from './web.ts'
 
 const deployment = parseDeployment(text)
 const log = jsonLog((line) => console.log(line))
@@ -25,7 +25,7 @@ let app: App | undefined
 /** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */
 export default {
   fetch(request: Request, env: EnvVars, context?: Context): Promise<Response> {
-    app ??= compose(
+    app ??= createApp(
       deployment,
       {
         env,
@@ -35,9 +35,9 @@ export default {
         maxReviewMemoryBytes: MAX_WORKER_REVIEW_MEMORY_BYTES,
         maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
       },
-      ALL_FLOWS,
+      ALL_PHASES,
     )
-    return answerRequest(app, request, {
+    return handleRequest(app, request, {
       address: request.headers.get('cf-connecting-ip') ?? undefined,
       // Set by Cloudflare; callers cannot write it.
       certificate: () =>

@@ -1,5 +1,5 @@
 // Log metric filters and alarms for each function. Most metrics are embedded in decision log lines
-// (functions/door/metrics.ts); the filters here count the rest. The dashboard and the alarms that
+// (functions/middleware/metrics.ts); the filters here count the rest. The dashboard and the alarms that
 // span functions are in infra/stack.
 
 const NAMESPACE = `Countersign/\${sls:stage}`

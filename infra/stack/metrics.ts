@@ -8,7 +8,7 @@ export type Phase = (typeof PHASES)[number]
 export type Counted = 'Inconclusive' | 'SealsAbsent' | 'SealsRefused' | 'RefusedCallers'
 
 /**
- * The metrics embedded in decision log lines (`functions/door/metrics.ts`), by stage, cluster,
+ * The metrics embedded in decision log lines (`functions/middleware/metrics.ts`), by stage, cluster,
  * phase and verdict.
  */
 export type Embedded = 'reviews' | 'ms' | 'registryCalls' | 'kmsCalls' | 'sealUsed' | 'faults'

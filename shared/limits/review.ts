@@ -115,12 +115,6 @@ export const MAX_REVIEWED_IMAGES = Math.floor(MAX_IMAGES / 3)
 export const MAX_REFERENCE_CHARS = 800
 
 /**
- * How long the Node server discards the rest of a body after it has answered, before it closes the
- * connection. Long enough for the caller to read the answer. Milliseconds.
- */
-export const UNREAD_BODY_MS = 500
-
-/**
  * Images for which a failed policy is evaluated again, to tell which of them are at fault: more than
  * real Pods have, and few enough that a denial stays cheap.
  */

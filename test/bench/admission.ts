@@ -1,5 +1,4 @@
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createApp } from '#functions/door/app.ts'
 import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
@@ -9,6 +8,7 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { sealContext } from '#shared/seal/context.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
 import { openSeal, sealOutcomes } from '#shared/seal/seal.ts'
+import { appWithEngine } from '#test/fakes/app.ts'
 import {
   callFor,
   createWorld,
@@ -54,8 +54,8 @@ export async function admissionRows(): Promise<Row[]> {
         validateBench(`engine: validate, covering seal, ${size} containers`, fresh, sealed(size)),
       )
     }
-    const door = await doorBench(engine, sealed(3))
-    benches.push(door)
+    const wholeApp = await appBench(engine, sealed(3))
+    benches.push(wholeApp)
     const pinned = podWith(images.slice(0, 3).map((image) => image.pinned))
     benches.push(mutateBench('engine: mutate, 3 pinned containers, cached', engine, pinned))
     const { tagged } = objects.get(3) ?? { tagged: {} }
@@ -129,14 +129,14 @@ async function webhookBenches(world: World, pod: JsonObject): Promise<Bench[]> {
   ]
 }
 
-async function doorBench(engine: Engine, object: JsonObject): Promise<Bench> {
+async function appBench(engine: Engine, object: JsonObject): Promise<Bench> {
   const token = 'a'.repeat(32)
   const clusters = [{ name: 'prod', tokens: [toHex(await sha256(utf8(token)))], timeouts: {} }]
   // The app reads nothing else of a deployment.
   const deployment = { config: { clusters }, policies: [], hash: 'bench' } as unknown as Parameters<
-    typeof createApp
+    typeof appWithEngine
   >[0]['deployment']
-  const app = createApp({
+  const app = appWithEngine({
     deployment,
     engine,
     hash: nodeHash,

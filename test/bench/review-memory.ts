@@ -1,6 +1,6 @@
 // Compares the heap that parsed bodies take with the estimate that bounds reviews in flight, and
 // exits with 1 if an estimate is too low. It needs node's --expose-gc.
-import { estimateMemory } from '#functions/door/review-cost.ts'
+import { estimateMemory } from '#functions/middleware/review-cost.ts'
 import { parseJson } from '#shared/json.ts'
 import { arrayOf, JSON_SHAPES } from '#test/fakes/json-shapes.ts'
 

@@ -3,9 +3,9 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { run } from '#cli/program.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
-import type { App } from '#functions/door/exchange.ts'
+import { createApp } from '#functions/app.ts'
+import type { App } from '#functions/middleware/http.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 
 /** What a command line did. */
 export interface Ran {
@@ -53,7 +53,7 @@ export async function appOf(config: string, maxBodyBytes: number): Promise<App> 
   const { deployment } = await readDeployment(config)
   const env = { SEAL: Buffer.alloc(32, 7).toString('base64') }
   const log = () => undefined
-  return compose(deployment, { env, log, hash: nodeHash, maxBodyBytes }, ALL_FLOWS)
+  return createApp(deployment, { env, log, hash: nodeHash, maxBodyBytes }, ALL_PHASES)
 }
 
 /** The token that `init` has printed. */

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { noWorkerBecause } from '#cli/commands/build/functions.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
+import { createApp } from '#functions/app.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
@@ -186,7 +186,7 @@ describe('a cluster with an authority of its own', () => {
       hash: nodeHash,
       maxBodyBytes: MAX_BODY_BYTES,
     }
-    const app = compose(deployment, { ...platform, ...changes }, ALL_FLOWS)
+    const app = createApp(deployment, { ...platform, ...changes }, ALL_PHASES)
     const response = await ask(app, validateUrl('reads'), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },

@@ -1,3 +1,3 @@
-import { chainProperties } from '#test/functions/apps/in-chain/properties.ts'
+import { chainProperties } from '#test/functions/in-chain/properties.ts'
 
 chainProperties({ first: 1000, count: 500 })

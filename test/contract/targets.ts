@@ -3,9 +3,9 @@ import https from 'node:https'
 import { afterAll, beforeAll } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
-import { STAGE_VARIABLE } from '#functions/door/metrics.ts'
+import { createApp } from '#functions/app.ts'
+import { STAGE_VARIABLE } from '#functions/middleware/metrics.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { LAMBDA_MAX_BODY_BYTES, MAX_BODY_BYTES } from '#shared/limits/review.ts'
@@ -114,7 +114,7 @@ async function server(world: Served): Promise<Target> {
   const lines: string[] = []
   const log = (record: object) => lines.push(JSON.stringify(record))
   const platform = { env: ENV, log, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
-  const app = compose(world.deployment, platform, ALL_FLOWS)
+  const app = createApp(world.deployment, platform, ALL_PHASES)
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const { port, close } = await startNodeServer({ app, tls, host: '127.0.0.1' })
   return {

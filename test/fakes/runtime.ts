@@ -1,15 +1,16 @@
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import { createMutateApp } from '#functions/apps/mutate.ts'
-import { createValidateApp } from '#functions/apps/validate.ts'
+import { createApp, type Phases } from '#functions/app.ts'
 import {
   type Deployment,
   formatDeployment,
   parseDeployment,
 } from '#functions/deployment/deployment.ts'
-import type { App } from '#functions/door/exchange.ts'
+import type { App } from '#functions/middleware/http.ts'
+import { createMutateApp } from '#functions/mutate.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
+import { createValidateApp } from '#functions/validate.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -57,12 +58,17 @@ export const SOURCES: Runtime = {
     // Events are logged after the answer, and the Node server does not keep track of that work.
     const pending: Promise<void>[] = []
     const afterAnswer = (work: Promise<void>) => pending.push(work)
-    const serve = (create: typeof createMutateApp) => {
-      const app = create(deployment, platform)
-      const tracked: App = { answer: (incoming) => app.answer({ ...incoming, afterAnswer }) }
+    const serve = (phases: Phases) => {
+      const app = createApp(deployment, platform, phases)
+      const tracked: App = {
+        fetch: (request, bindings) => app.fetch(request, { ...bindings, afterAnswer }),
+      }
       return startNodeServer({ app: tracked, tls, host: '127.0.0.1' })
     }
-    const [mutate, validate] = await Promise.all([serve(createMutateApp), serve(createValidateApp)])
+    const [mutate, validate] = await Promise.all([
+      serve({ mutate: createMutateApp }),
+      serve({ validate: createValidateApp }),
+    ])
     return {
       origins: {
         mutate: `https://127.0.0.1:${mutate.port}`,

@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
-import { jsonLog } from '#functions/door/log.ts'
+import { jsonLog } from '#functions/adapters/log.ts'
+import { createApp } from '#functions/app.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
@@ -65,7 +65,7 @@ describe('what is counted in the log', () => {
     const lines: string[] = []
     const log = jsonLog((line) => lines.push(line))
     const platform = { env, log, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES, metrics: true }
-    const app = compose(world.deployment, platform, ALL_FLOWS)
+    const app = createApp(world.deployment, platform, ALL_PHASES)
     const object: Json = pod(image)
     if (seal !== '') object.metadata.annotations = { 'countersign.dev/seal': seal }
     await ask(app, `/v1/prod/${token}/ivpol/validate?timeout=${timeout}`, {

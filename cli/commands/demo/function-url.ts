@@ -1,4 +1,4 @@
-import type { App, Incoming } from '#functions/door/exchange.ts'
+import type { App, Bindings } from '#functions/middleware/http.ts'
 import type { HttpEvent, HttpResult } from '#functions/runtimes/lambda/handler.ts'
 
 /** The headers that the functions read. */
@@ -7,13 +7,13 @@ const HEADERS = ['authorization', 'content-type', 'traceparent']
 /** Emulates a Lambda Function URL: maps each request to an event and the result to a response. */
 export function functionUrl(invoke: (event: HttpEvent) => Promise<HttpResult>): App {
   return {
-    async answer({ method, url, header, body: sent, address = '' }) {
+    async fetch({ method, url, headers: given }, { body: sent, address = '' }) {
       const { pathname, search } = new URL(url)
       const { statusCode, headers, body } = await invoke({
         version: '2.0',
         rawPath: pathname,
         rawQueryString: search.slice(1),
-        headers: Object.fromEntries(HEADERS.map((name) => [name, header(name)])),
+        headers: Object.fromEntries(HEADERS.map((name) => [name, given.get(name) ?? undefined])),
         requestContext: { http: { method, sourceIp: address } },
         body: await textOf(sent),
       })
@@ -22,7 +22,7 @@ export function functionUrl(invoke: (event: HttpEvent) => Promise<HttpResult>): 
   }
 }
 
-async function textOf(body: Incoming['body']): Promise<string> {
+async function textOf(body: Bindings['body']): Promise<string> {
   if (typeof body !== 'function') return Buffer.from(body).toString()
   const chunks: Uint8Array[] = []
   await body((chunk) => chunks.push(chunk) > 0, new AbortController().signal)

@@ -7,13 +7,19 @@ import { hostOf, listen, portOf } from '#cli/common/listen.ts'
 import { faultList, printError } from '#cli/common/output.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { hashOf } from '#cli/common/token.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
+import { jsonLog } from '#functions/adapters/log.ts'
+import { createApp } from '#functions/app.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { type App, type Incoming, type Reply, textReply } from '#functions/door/exchange.ts'
-import { jsonLog } from '#functions/door/log.ts'
+import {
+  type App,
+  type Bindings,
+  type Reply,
+  type RequestLike,
+  textReply,
+} from '#functions/middleware/http.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { policyKey, policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
@@ -102,15 +108,15 @@ class DevServer implements App {
     this.#env = { ...io.env, [SEAL_SECRET]: toBase64(crypto.getRandomValues(new Uint8Array(32))) }
   }
 
-  answer(incoming: Incoming): Promise<Reply> {
-    return this.#app?.answer(incoming) ?? Promise.resolve(textReply(503, ''))
+  fetch(request: RequestLike, bindings: Bindings): Promise<Reply> {
+    return this.#app?.fetch(request, bindings) ?? Promise.resolve(textReply(503, ''))
   }
 
   async use({ deployment, warnings }: DeploymentFiles): Promise<void> {
     const config = await forDevelopment(deployment.config, this.#identity.token)
     const local: Deployment = await createDeployment(config, deployment.policies)
     const platform = serverPlatform(this.#env, this.#log ?? devLog(this.#io, local))
-    this.#app = compose(local, platform, ALL_FLOWS)
+    this.#app = createApp(local, platform, ALL_PHASES)
     this.#io.err(faultList(warnings))
   }
 

@@ -27,7 +27,7 @@ export function auditNotes({ config, policies }: Deployment): string[] {
 
 /** What a verdict does not show: failures that were let in, and settings that would help. */
 export function decisionNotes(record: object, deployment: Deployment): string[] {
-  // The door and the engine write these members.
+  // The log middleware and the engine write these members.
   const noted = record as Noted
   // Mutate denies nothing in any case, and validate follows with the same failures.
   return noted.phase === 'mutate' ? [] : [...letIn(noted, deployment), ...registryHints(noted)]

@@ -1,7 +1,7 @@
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { namedPolicies } from '#functions/door/named-policies.ts'
+import { namedPolicies } from '#functions/middleware/review.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { validateLabelSelector } from '#shared/apiserver/kinds/validation/selector.ts'
 import { causeText } from '#shared/apiserver/status.ts'

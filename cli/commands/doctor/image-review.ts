@@ -1,5 +1,5 @@
 import { newToken } from '#cli/common/token.ts'
-import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
+import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
 import { doorFor, routeUrl } from './doors.ts'

@@ -1,4 +1,4 @@
-import { AUDIT_NOT_LOADED } from '#functions/door/review.ts'
+import { AUDIT_NOT_LOADED } from '#functions/middleware/review.ts'
 import { doctorPod } from './pods.ts'
 import { type Probe, review, truncated } from './reviews.ts'
 import {

@@ -1,6 +1,6 @@
 import { type AcceptedResponse, acceptedResponse } from '#cli/http/admission-response.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { AUDIT_POLICY_SET } from '#functions/door/review.ts'
+import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { CallFailure } from '#shared/apiserver/webhooks/failure.ts'

@@ -3,20 +3,15 @@ import { setTimeout } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { listen } from '#cli/common/listen.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
+import { logFault } from '#functions/adapters/log.ts'
 import type { EnvVars, Platform, ServerBundles } from '#functions/adapters/ports.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
-import { rehearse } from '#functions/apps/rehearsal.ts'
+import { createApp } from '#functions/app.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import {
-  type App,
-  type BundleState,
-  type Incoming,
-  type Reply,
-  textReply,
-} from '#functions/door/exchange.ts'
-import { logFault } from '#functions/door/fault.ts'
+import type { App, Bindings, Reply, RequestLike } from '#functions/middleware/http.ts'
+import type { BundleState, RefreshableApp } from '#functions/policy-bundle/refresher.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { type NodeServer, type ServerTls, startConnectionServer } from '#functions/runtimes/node.ts'
+import { warmUp } from '#functions/runtimes/warm-up.ts'
 import { BUNDLE_TICK_MS, REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { type Samples, series } from './exposition.ts'
@@ -82,64 +77,68 @@ async function prepare(
     write(record)
   }
   const maxReviewMemoryBytes = getHeapStatistics().heap_size_limit * REVIEW_HEAP_SHARE
-  const front = new Front(deployment, {
+  const app = new ServerApp(deployment, {
     ...serverPlatform(env, log),
     maxReviewMemoryBytes,
     serverBundles,
   })
-  await front.prepare()
+  await app.prepare()
   const run = (server: Omit<NodeServer, 'port'>): Omit<Answering, 'port'> => {
-    const ticks = setInterval(() => void front.refresh(), BUNDLE_TICK_MS)
+    const ticks = setInterval(() => void app.refresh(), BUNDLE_TICK_MS)
     return {
       useTls: server.useTls,
-      samples: async () => ({ ...metrics?.samples(), ...front.samples(), ...processSamples() }),
+      samples: async () => ({
+        ...metrics?.samples(),
+        ...app.samples(),
+        [series('requests_in_flight')]: server.requests.size,
+        ...processSamples(),
+      }),
       async stop() {
-        front.isStopping = true
+        app.isStopping = true
         await setTimeout(settings.shutdownDelayMs)
         clearInterval(ticks)
-        const done = server.close().then(() => front.finish())
+        const done = server
+          .close()
+          .then(() => server.requests.drained())
+          .then(() => app.flush())
         const late = setTimeout(settings.shutdownTimeoutMs, false, { ref: false })
         if (await Promise.race([done.then(() => true), late])) return true
-        log({ level: 'error', event: 'cut-off', ...front.unfinished() })
+        const reviews = server.requests.size
+        const waitingFor = reviews > 0 ? 'reviews' : 'events'
+        log({ level: 'error', event: 'cut-off', reviews, waitingFor })
         server.hangUp()
         return false
       },
     }
   }
-  return { app: front, run }
+  return { app, run }
 }
 
-/** Stands before the app, for what only a server knows: whether it is ready, and what is under way. */
-class Front implements App {
+/** Adds readiness and graceful shutdown to the app. */
+class ServerApp implements App {
   isStopping = false
   readonly #deployment: Deployment
   readonly #platform: Platform
-  readonly #app: App
+  readonly #app: App & Partial<RefreshableApp>
   readonly #lastWork: (() => Promise<unknown>)[] = []
   readonly #background = new Set<Promise<void>>()
-  #inFlight = 0
-  #whenIdle: (() => void) | undefined
   #bundle: BundleState | undefined
-  /** It stays true: if all replicas left when a bundle expires, no denial would say why. */
+  /** The server stays ready after the bundle expires, so that callers get a denial with a reason. */
   #hadPolicies = false
 
   constructor(deployment: Deployment, platform: Platform) {
     this.#deployment = deployment
     this.#platform = { ...platform, beforeEnd: (work) => void this.#lastWork.push(work) }
-    this.#app = compose(deployment, this.#platform, ALL_FLOWS)
+    this.#app = createApp(deployment, this.#platform, ALL_PHASES)
   }
 
-  /** Does ahead what the first review would wait for. */
+  /** Loads the code and the policies that the first review would wait for. */
   async prepare(): Promise<void> {
-    await this.#app.loadAhead?.()
-    const create = (...parts: [Deployment, Platform]) => compose(...parts, ALL_FLOWS)
-    for (const route of ['ivpol/mutate', 'ivpol/validate'] as const) {
-      await rehearse(create, route, this.#deployment, this.#platform)
-    }
+    await warmUp(this.#deployment, this.#platform, ALL_PHASES)
     await this.refresh()
   }
 
-  async refresh(): Promise<undefined> {
+  async refresh(): Promise<void> {
     try {
       this.#bundle = await this.#app.refresh?.()
       this.#hadPolicies ||= this.#bundle?.hasPolicies ?? true
@@ -148,40 +147,30 @@ class Front implements App {
     }
   }
 
-  async answer(incoming: Incoming): Promise<Reply> {
-    this.#inFlight++
-    incoming.afterAnswer = this.#afterAnswer
-    const reply = this.#unready(incoming) ?? (await this.#app.answer(incoming))
-    if (--this.#inFlight === 0) this.#whenIdle?.()
+  async fetch(request: RequestLike, bindings: Bindings): Promise<Reply> {
+    const reply = await this.#app.fetch(request, {
+      ...bindings,
+      afterAnswer: this.#afterAnswer,
+      notReady: this.#notReady(),
+    })
     // Sends the caller's next review over a new connection, which leads to another replica.
     return this.isStopping
       ? { ...reply, headers: { ...reply.headers, connection: 'close' } }
       : reply
   }
 
-  /** Waits for reviews, also those whose caller has left, and then for their events. */
-  async finish(): Promise<void> {
-    if (this.#inFlight > 0) {
-      await new Promise<void>((resolve) => {
-        this.#whenIdle = resolve
-      })
-    }
+  /** Waits for the events of finished reviews. */
+  async flush(): Promise<void> {
     await Promise.all(this.#background)
     await Promise.all(this.#lastWork.map((work) => work()))
   }
 
-  unfinished(): { reviews: number; waitingFor: 'reviews' | 'events' } {
-    return { reviews: this.#inFlight, waitingFor: this.#inFlight > 0 ? 'reviews' : 'events' }
-  }
-
   samples(): Samples {
-    const bundle = this.#bundle
+    if (this.#bundle === undefined) return {}
+    const { sequence = 0, confirmedAt } = this.#bundle
     return {
-      [series('requests_in_flight')]: this.#inFlight,
-      ...(bundle && {
-        [series('policy_bundle_sequence')]: bundle.sequence ?? 0,
-        [series('policy_bundle_age_seconds')]: (Date.now() - bundle.confirmedAt) / 1000,
-      }),
+      [series('policy_bundle_sequence')]: sequence,
+      [series('policy_bundle_age_seconds')]: (Date.now() - confirmedAt) / 1000,
     }
   }
 
@@ -190,10 +179,9 @@ class Front implements App {
     void work.then(() => this.#background.delete(work))
   }
 
-  #unready({ method, url }: Incoming): Reply | undefined {
-    if (method === 'POST' || new URL(url).pathname !== '/readyz') return undefined
-    if (this.isStopping) return textReply(503, 'stopping\n')
-    return this.#hadPolicies ? undefined : textReply(503, 'no policy bundle yet\n')
+  #notReady(): string | undefined {
+    if (this.isStopping) return 'stopping'
+    return this.#hadPolicies ? undefined : 'no policy bundle yet'
   }
 }
 

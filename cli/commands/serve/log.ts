@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { jsonLog } from '#functions/door/log.ts'
+import { jsonLog } from '#functions/adapters/log.ts'
 import { MAX_LOG_BACKLOG_CHARS } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 

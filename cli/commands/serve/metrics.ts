@@ -96,7 +96,7 @@ export class LogMetrics {
   count(record: Readonly<Record<string, unknown>>): void {
     const { event, error, cluster, refusal } = record
     if (event === 'decision') {
-      // The door writes these members into every decision.
+      // The log middleware writes these members into every decision.
       const decided = record as unknown as Decided
       this.#of(decided.cluster, decided.phase).add(decided)
       if (error !== undefined) this.#add('faults_total', 1)

@@ -1,10 +1,11 @@
 import { once } from 'node:events'
+import { Hono } from 'hono/tiny'
 import { readDeployment } from '#cli/common/deployment.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { listen } from '#cli/common/listen.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { type App, textReply } from '#functions/door/exchange.ts'
+import { type Env, INTERNAL_ERROR, respond, textReply, toApp } from '#functions/middleware/http.ts'
 import type { NodeServer } from '#functions/runtimes/node.ts'
 import type { Fault } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
@@ -124,11 +125,14 @@ async function serveMetrics(
   samples: () => Promise<Samples>,
 ): Promise<NodeServer | undefined> {
   if (metrics === undefined) return undefined
-  const app: App = {
-    answer: async ({ url }) =>
-      new URL(url).pathname === '/metrics'
-        ? { status: 200, headers: EXPOSITION, body: exposition(await samples()) }
-        : textReply(404, 'see /metrics\n'),
-  }
-  return listen({ app, ...metrics }, { host: '--metrics-host or --host', port: '--metrics-port' })
+  const hono = new Hono<Env>()
+  hono.all('/metrics', async () =>
+    respond({ status: 200, headers: EXPOSITION, body: exposition(await samples()) }),
+  )
+  hono.notFound(() => respond(textReply(404, 'see /metrics\n')))
+  hono.onError(() => respond(INTERNAL_ERROR))
+  return listen(
+    { app: toApp(hono), ...metrics },
+    { host: '--metrics-host or --host', port: '--metrics-port' },
+  )
 }

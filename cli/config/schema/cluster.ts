@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { parseRange } from '#functions/door/address.ts'
+import { parseRange } from '#functions/middleware/address.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
   MAX_BODY_BYTES,

@@ -1,6 +1,6 @@
 import { readCertificate } from '#functions/adapters/certificate-node.ts'
-import { schedule } from '#functions/door/deadline.ts'
-import { type App, type Reply, textReply } from '#functions/door/exchange.ts'
+import { schedule } from '#functions/middleware/deadline.ts'
+import { type App, INTERNAL_ERROR, type Reply, textReply } from '#functions/middleware/http.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import { EVENT_HOLD_MS } from '#shared/limits/events.ts'
@@ -37,7 +37,7 @@ export type LambdaHandler = (event: HttpEvent, context: InvocationContext) => Pr
 
 /**
  * A Lambda handler around an app. The body goes to the app as the text the event carries. Never
- * throws: a malformed event gets 400 and an internal fault 500.
+ * throws: a malformed event gets 400 and an internal error 500.
  */
 export function toLambdaHandler(app: App): LambdaHandler {
   return async (event, context) => {
@@ -47,10 +47,9 @@ export function toLambdaHandler(app: App): LambdaHandler {
     }
     const work: { done: Promise<void>; leftMs: number }[] = []
     try {
-      const reply = await app.answer({
-        method,
-        url: urlOf(event),
-        header: (name) => headerOf(event, name),
+      const headers = { get: (name: string) => headerOf(event, name) }
+      const request = { method, url: urlOf(event), headers }
+      const reply = await app.fetch(request, {
         body: bodyOf(event),
         address: event.requestContext?.http?.sourceIp,
         certificate: () => {
@@ -63,8 +62,8 @@ export function toLambdaHandler(app: App): LambdaHandler {
       await Promise.all(work.map(({ done, leftMs }) => waitBriefly(done, leftMs)))
       return toResult(method === 'HEAD' ? { ...reply, body: '' } : reply)
     } catch {
-      // The app handles its own faults. This is a last resort and never admits.
-      return toResult(textReply(500, 'internal error\n'))
+      // The app handles its own errors. This is a last resort and never admits.
+      return toResult(INTERNAL_ERROR)
     }
   }
 }

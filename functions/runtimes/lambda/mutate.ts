@@ -1,5 +1,6 @@
-import { createMutateApp } from '#functions/apps/mutate.ts'
+import { createLive } from '#functions/adapters/live.ts'
+import { createMutateApp } from '#functions/mutate.ts'
 import { start } from './start.ts'
 
-/** `index.handler` of the mutate function. */
-export const handler = await start(createMutateApp, 'ivpol/mutate')
+/** `index.handler` of the mutate function. Nearly every call needs the registry client. */
+export const handler = await start({ mutate: createMutateApp }, async () => ({ createLive }))

@@ -1,10 +1,10 @@
 import { text } from 'countersign:deployment'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { jsonLog } from '#functions/adapters/log.ts'
 import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
-import { jsonLog } from '#functions/door/log.ts'
-import { STAGE_VARIABLE, stagedLog } from '#functions/door/metrics.ts'
+import { STAGE_VARIABLE, stagedLog } from '#functions/middleware/metrics.ts'
 import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
 /** The deployment embedded in this function bundle. */

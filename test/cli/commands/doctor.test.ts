@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import * as der from '#cli/crypto/der.ts'
 import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
-import { answerRequest } from '#functions/runtimes/web.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { createWorld, policyText, type World } from '#test/fakes/world.ts'
 import { type CertificateOptions, extension, mint, mintRoot, pemOf } from '../../fakes/pki.ts'
@@ -94,7 +94,7 @@ async function deploy(faults: Faults = {}): Promise<string> {
         ? typeof own === 'string'
           ? new Response(own)
           : new Response('', { status: own ?? 413 })
-        : await answerRequest(
+        : await handleRequest(
             app,
             new Request(url, body.length > 0 ? { ...init, body: new Uint8Array(body) } : init),
             {},

@@ -3,10 +3,10 @@ import { pinKeys } from '#cli/common/pin-keys.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createAwsKms } from '#functions/adapters/kms/aws.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
+import { createApp } from '#functions/app.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { formatDeployment, parseDeployment } from '#functions/deployment/deployment.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { KmsPort } from '#shared/ports.ts'
@@ -42,7 +42,7 @@ describe('build --pin-keys', () => {
 
   const validate = async (deployment: Deployment, image: string) => {
     const platform = { env: ENV, log: () => undefined, hash: nodeHash, kms: withoutKeys(kms) }
-    const app = compose(deployment, { ...platform, maxBodyBytes: MAX_BODY_BYTES }, ALL_FLOWS)
+    const app = createApp(deployment, { ...platform, maxBodyBytes: MAX_BODY_BYTES }, ALL_PHASES)
     const answer = await ask(app, `/v1/prod/${TOKEN}/ivpol/validate`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },

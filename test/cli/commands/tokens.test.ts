@@ -19,9 +19,9 @@ import { parse } from 'yaml'
 import { newToken } from '#cli/common/token.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createApp } from '#functions/door/app.ts'
-import { answerRequest } from '#functions/runtimes/web.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
 import { admitted } from '#shared/admission/response.ts'
+import { appWithEngine } from '#test/fakes/app.ts'
 import { review } from '#test/fakes/review.ts'
 import { countersign } from '../harness.ts'
 
@@ -431,7 +431,7 @@ describe('tokens', () => {
 /** What functions with the config as it is now answer to these tokens. */
 async function statuses(...all: string[]): Promise<number[]> {
   const { config } = await readConfig(file)
-  const app = createApp({
+  const app = appWithEngine({
     deployment: { config, policies: [], hash: '0' },
     engine: { validate: async () => admitted() },
     hash: nodeHash,
@@ -441,10 +441,10 @@ async function statuses(...all: string[]): Promise<number[]> {
   })
   return Promise.all(
     all.map(async (token) => {
-      const url = `https://door.example/v1/prod-us/${token}/ivpol/validate`
+      const url = `https://functions.example/v1/prod-us/${token}/ivpol/validate`
       const headers = { 'content-type': 'application/json' }
       const body = JSON.stringify(review())
-      return (await answerRequest(app, new Request(url, { method: 'POST', headers, body }), {}))
+      return (await handleRequest(app, new Request(url, { method: 'POST', headers, body }), {}))
         .status
     }),
   )

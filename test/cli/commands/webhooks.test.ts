@@ -10,12 +10,12 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createApp } from '#functions/door/app.ts'
 import { admitted } from '#shared/admission/response.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
 import { parseYaml } from '#shared/yaml.ts'
+import { appWithEngine } from '#test/fakes/app.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { review } from '#test/fakes/review.ts'
 import { policyDocument } from '#test/shared/webhook/policies.ts'
@@ -211,7 +211,7 @@ describe('countersign webhooks', () => {
       called.push([cluster, scope, ...policies].join(' '))
       return admitted()
     }
-    const app = createApp({
+    const app = appWithEngine({
       deployment,
       engine: { mutate: flow, validate: flow },
       hash: nodeHash,

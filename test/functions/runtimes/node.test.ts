@@ -1,14 +1,22 @@
 import http from 'node:http'
 import { connect } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { type Body, readBody } from '#functions/door/body.ts'
-import { type App, type Reply, textReply } from '#functions/door/exchange.ts'
+import { type Body, readBody } from '#functions/middleware/body.ts'
+import { type App, type Reply, textReply } from '#functions/middleware/http.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 
 /** An app that answers with what it was told. */
 const echo: App = {
-  answer: async ({ address, url, header, remainingMs }) =>
-    textReply(200, JSON.stringify({ address, url, bearer: header('authorization'), remainingMs })),
+  fetch: async ({ url, headers }, { address, remainingMs }) =>
+    textReply(
+      200,
+      JSON.stringify({
+        address,
+        url,
+        bearer: headers.get('authorization') ?? undefined,
+        remainingMs,
+      }),
+    ),
 }
 
 /** Writes bytes to a new server, and gives all that comes back until the server closes. */
@@ -70,7 +78,7 @@ describe('startNodeServer', () => {
   test('waits for an answer under way when it closes', async () => {
     let finish = () => {}
     const slow = {
-      answer: () =>
+      fetch: () =>
         new Promise<Reply>((resolve) => {
           finish = () => resolve(textReply(200, 'late'))
           started()
@@ -93,11 +101,54 @@ describe('startNodeServer', () => {
     ['resolves dot segments', 'GET /a/../b?c', '', '"url":"https://server/b?c"'],
     ['keeps two slashes on this host', 'GET //other/x', '', '"url":"https://server//other/x"'],
     ['takes an absolute target', 'GET http://other/x', '', '"url":"http://other/x"'],
+    ['resolves encoded dot segments', 'GET /a/%2e%2e/b', '', '"url":"https://server/b"'],
+    ['refuses a target of another protocol', 'GET ftp://x/', '', 'HTTP/1.1 400'],
     ['refuses a target that is no path', 'OPTIONS *', '', 'HTTP/1.1 400'],
     ['hides no repeated header', 'GET /', 'Authorization: a\r\nAUTHORIZATION: b\r\n', '"a, b"'],
   ])('%s', async (_, line, headers, expected) => {
     const sent = `${line} HTTP/1.1\r\nHost: x\r\n${headers}Connection: close\r\n\r\n`
     expect(await (await exchange(echo, sent)).received).toContain(expected)
+  })
+
+  test.each(['[0:0:0:0:0:0:0:1]:8443', '127.1', 'x/readyz?'])(
+    'ignores the host %s',
+    async (host) => {
+      const { received } = await exchange(
+        echo,
+        `GET /a HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`,
+      )
+      expect(await received).toContain('"url":"https://server/a"')
+    },
+  )
+
+  test('leaves the global Request and Response alone', async () => {
+    const server = await startNodeServer({ app: echo, host: '127.0.0.1' })
+    onTestFinished(() => server.close())
+    expect(await fetch(`http://127.0.0.1:${server.port}`)).toBeInstanceOf(Response)
+  })
+
+  test('counts requests until the app has replied, also pipelined ones whose caller has left', async () => {
+    const replies: (() => void)[] = []
+    let onBoth = () => {}
+    const both = new Promise<void>((resolve) => {
+      onBoth = resolve
+    })
+    const app: App = {
+      fetch: () =>
+        new Promise((resolve) => {
+          if (replies.push(() => resolve(textReply(200, ''))) === 2) onBoth()
+        }),
+    }
+    const server = await startNodeServer({ app, host: '127.0.0.1' })
+    const socket = connect(server.port, '127.0.0.1')
+    socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(2))
+    await both
+    socket.destroy()
+    await server.close()
+    expect(server.requests.size).toBe(2)
+    for (const reply of replies) reply()
+    await server.requests.drained()
+    expect(server.requests.size).toBe(0)
   })
 
   const POST = 'POST / HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n'
@@ -136,8 +187,9 @@ describe('startNodeServer', () => {
       begin = resolve
     })
     const app: App = {
-      answer: async (incoming) => {
-        const read = readBody(incoming, 10, deadline.signal, { hold: () => undefined })
+      fetch: async ({ headers }, { body }) => {
+        const sent = { type: headers.get('content-type') ?? undefined, body }
+        const read = readBody(sent, 10, deadline.signal, { hold: () => undefined })
         begin([read])
         return textReply(200, (await read).status)
       },

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createApp } from '#functions/door/app.ts'
-import { answerRequest } from '#functions/runtimes/web.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { appWithEngine } from '#test/fakes/app.ts'
 import {
   createWorld,
   type PushedImage,
@@ -15,7 +15,7 @@ import {
   type World,
 } from '#test/fakes/world.ts'
 
-/** Every kind of request through the door, both phases. */
+/** Every kind of request through the app, both phases. */
 
 let world: World
 let signed: PushedImage
@@ -33,17 +33,17 @@ beforeEach(() => world.reset())
 type Options = Parameters<World['engine']>[1]
 
 /** Both phases of a deployment as an API server calls them. */
-async function door(texts: readonly string[], options: Options = {}, granted?: string[]) {
+async function setUp(texts: readonly string[], options: Options = {}, granted?: string[]) {
   const policies = await world.load(texts)
   const tokens = [toHex(await sha256(utf8(TOKEN)))]
   const cluster = { name: 'prod', tokens, timeouts: {}, ...(granted && { policies: granted }) }
-  const app = createApp({
-    // The door reads nothing else of a config.
+  const app = appWithEngine({
+    // The app reads nothing else of a config.
     deployment: {
       config: { clusters: [cluster] },
       policies,
       hash: 'test',
-    } as unknown as Parameters<typeof createApp>[0]['deployment'],
+    } as unknown as Parameters<typeof appWithEngine>[0]['deployment'],
     engine: await world.engine(texts, options),
     hash: nodeHash,
     maxBodyBytes: 1_000_000,
@@ -57,8 +57,8 @@ async function door(texts: readonly string[], options: Options = {}, granted?: s
       request,
     })
     const headers = { 'content-type': 'application/json' }
-    const url = `https://door.example/v1/prod/${TOKEN}/${route}`
-    const response = await answerRequest(
+    const url = `https://functions.example/v1/prod/${TOKEN}/${route}`
+    const response = await handleRequest(
       app,
       new Request(url, { method: 'POST', headers, body }),
       {},
@@ -95,7 +95,7 @@ describe('operations', () => {
     { operation: 'UPDATE' as const, image: () => signed, allowed: true },
     { operation: 'UPDATE' as const, image: () => unsigned, allowed: false },
   ])('$operation: allowed $allowed, dry run or not', async ({ operation, image, allowed }) => {
-    const call = await door([about('pods')])
+    const call = await setUp([about('pods')])
     const object = podWith([image().tagged])
     const oldObject = operation === 'UPDATE' ? podWith(['registry.example/before:1']) : null
     const patches: unknown[] = []
@@ -117,7 +117,7 @@ describe('operations', () => {
   })
 
   test('an UPDATE that changes no image asks nobody, whatever the images are', async () => {
-    const call = await door([about('pods')])
+    const call = await setUp([about('pods')])
     const oldObject = podWith([signed.pinned])
     const object = {
       ...oldObject,
@@ -141,7 +141,7 @@ describe('operations', () => {
       [COUNTS_ONE, true],
       ['    - expression: size(images.containers) == 2', false],
     ] as const) {
-      const call = await door([about('pods', { ...spec, spec: LENIENT, validations })])
+      const call = await setUp([about('pods', { ...spec, spec: LENIENT, validations })])
       const request = requestFor(null, { operation: 'DELETE', oldObject })
       const mutated = await call('ivpol/mutate', request)
       expect([mutated.allowed, mutated.patch]).toEqual([true, undefined])
@@ -153,7 +153,7 @@ describe('operations', () => {
     'DELETE asks for no digest and no evidence, and is not denied for want of a seal (onMissing: %s)',
     async (onMissing) => {
       const texts = [about('pods', { operations: '"*"', validations: COUNTS_ONE })]
-      const call = await door(texts, { outcomes: { onMissing, lifetimeMs: 120_000 } })
+      const call = await setUp(texts, { outcomes: { onMissing, lifetimeMs: 120_000 } })
       const oldObject = podWith([unsigned.tagged])
       const request = requestFor(null, { operation: 'DELETE', oldObject })
       expect((await call('ivpol/validate', request)).allowed).toBe(true)
@@ -163,7 +163,7 @@ describe('operations', () => {
   )
 
   test('DELETE is denied by a policy whose validations say so', async () => {
-    const call = await door([about('pods', { operations: 'DELETE' })])
+    const call = await setUp([about('pods', { operations: 'DELETE' })])
     const oldObject = podWith([unsigned.pinned])
     const request = requestFor(null, { operation: 'DELETE', oldObject })
     expect((await call('ivpol/validate', request)).status.message).toBe(MESSAGE)
@@ -187,7 +187,7 @@ describe('operations', () => {
         [about('"pods/*"', rule), false],
         [about('"pods/*"', silent), true],
       ] as const) {
-        const call = await door([texts], { outcomes: { onMissing, lifetimeMs: 120_000 } })
+        const call = await setUp([texts], { outcomes: { onMissing, lifetimeMs: 120_000 } })
         const mutated = await call('ivpol/mutate', request)
         expect([mutated.allowed, mutated.patch]).toEqual([true, undefined])
         expect((await call('ivpol/validate', request)).allowed).toBe(allowed)
@@ -196,7 +196,7 @@ describe('operations', () => {
   )
 
   test('a Pod whose name is made up is sealed by what its name begins with', async () => {
-    const call = await door([about('pods')])
+    const call = await setUp([about('pods')])
     const object = podWith([signed.tagged], { generateName: 'web-', namespace: 'shop' })
     const mutated = await call('ivpol/mutate', requestFor(object))
     const final = applyPatch(object, decodePatch(mutated.patch))
@@ -216,7 +216,7 @@ test.each([
     kept: { keep: 'me', 'with/slash~tilde': 'x' },
   },
 ])('the patch applies to an object with $name', async ({ annotations, kept }) => {
-  const call = await door([about('pods')])
+  const call = await setUp([about('pods')])
   const metadata = { name: 'web', namespace: 'shop', ...(annotations && { annotations }) }
   const object = podWith([signed.tagged], metadata)
   const { patch } = await call('ivpol/mutate', requestFor(object))
@@ -248,7 +248,7 @@ describe('subresources', () => {
   test.each(['verify', 'deny'] as const)(
     'an unsigned debug container is denied whatever stale annotation the Pod has (onMissing: %s)',
     async (onMissing) => {
-      const call = await door([about('pods, pods/ephemeralcontainers')], {
+      const call = await setUp([about('pods, pods/ephemeralcontainers')], {
         outcomes: { onMissing, lifetimeMs: 120_000 },
       })
       const pod = podWith([signed.tagged])
@@ -269,13 +269,13 @@ describe('subresources', () => {
   )
 
   test('a rule about pods is not about their subresources', async () => {
-    const call = await door([about('pods')])
+    const call = await setUp([about('pods')])
     const request = sub(podWith([unsigned.pinned]), 'ephemeralcontainers', PODS)
     expect((await call('ivpol/validate', request)).allowed).toBe(true)
   })
 
   test('scale has no images, so that nothing is denied; status has those of the object', async () => {
-    const call = await door([about('"deployments/*"', { groups: 'apps' })])
+    const call = await setUp([about('"deployments/*"', { groups: 'apps' })])
     const scale = { apiVersion: 'autoscaling/v1', kind: 'Scale', spec: { replicas: 2 } }
     const request = { ...sub(scale, 'scale', DEPLOYMENTS), name: 'web', namespace: 'shop' }
     const mutated = await call('ivpol/mutate', request)
@@ -296,7 +296,7 @@ describe('kinds', () => {
     { kind: 'CronJob', apiVersion: 'batch/v1', path: '/spec/jobTemplate/spec/template/spec' },
   ])('the images of a $kind are pinned and judged', async ({ kind, apiVersion, path }) => {
     const group = apiVersion.includes('/') ? (apiVersion.split('/')[0] ?? '') : ''
-    const call = await door([about(`${kind.toLowerCase()}s`, { groups: group })])
+    const call = await setUp([about(`${kind.toLowerCase()}s`, { groups: group })])
     for (const { tagged, allowed } of [
       { ...signed, allowed: true },
       { ...unsigned, allowed: false },
@@ -329,7 +329,7 @@ ${references}`
 
   test('a custom extractor makes any resource have images; they are pinned and judged', async () => {
     const text = about('widgets', { groups: 'example.test', spec: extractor(), validations })
-    const call = await door([text])
+    const call = await setUp([text])
     const mutated = await call('ivpol/mutate', requestFor(WIDGET(signed.tagged)))
     const paths = decodePatch(mutated.patch).map(({ path }) => path)
     expect(paths.filter((path) => !path.startsWith('/metadata/annotations'))).toEqual([
@@ -352,12 +352,12 @@ ${references}`
       spec: extractor(references),
       validations: '    - expression: images.engine == []',
     })
-    const call = await door([text])
+    const call = await setUp([text])
     expect((await call('ivpol/validate', requestFor(WIDGET(unsigned.pinned)))).allowed).toBe(true)
   })
 
   test('a resource without images has none to speak of: expressions about them are errors', async () => {
-    const call = await door([about('widgets', { groups: 'example.test' })])
+    const call = await setUp([about('widgets', { groups: 'example.test' })])
     expect(await call('ivpol/mutate', requestFor(WIDGET('a')))).toMatchObject({ allowed: true })
     const validated = await call('ivpol/validate', requestFor(WIDGET('a')))
     expect(validated.status.message).toMatch(
@@ -374,7 +374,7 @@ ${references}`
       says: '/spec/containers/0/image must be an image reference, is a number',
     },
   ])('a container list of $containers is refused with its place', async ({ containers, says }) => {
-    const call = await door([about('pods')])
+    const call = await setUp([about('pods')])
     const object = { ...podWith([]), spec: { containers } }
     const validated = await call('ivpol/validate', requestFor(object))
     expect(validated.status.message).toBe(
@@ -399,7 +399,7 @@ describe('routes', () => {
     saying('sign', 'cluster'),
     saying('other', 'other'),
   ]
-  /** What the door says of names that no policy of the cluster has; undefined for none. */
+  /** What the app says of names that no policy of the cluster has; undefined for none. */
   const notLoaded = (...names: string[]) =>
     names.length === 0
       ? undefined
@@ -425,7 +425,7 @@ describe('routes', () => {
     { route: 'nivpol/validate/other', namespace: 'team-a', says: notLoaded('other') },
     { route: 'ivpol/validate/unknown', namespace: 'team-a', says: notLoaded('unknown') },
   ])('$route in $namespace: $says', async ({ route, namespace, says }) => {
-    const call = await door(texts())
+    const call = await setUp(texts())
     const answer = await call(route, podIn(namespace))
     expect([answer.allowed, answer.status?.message]).toEqual([says === undefined, says])
   })
@@ -437,7 +437,7 @@ describe('routes', () => {
     { route: 'ivpol/mutate/sign', namespace: 'team-c', pins: true },
     { route: 'ivpol/mutate/unknown', namespace: 'team-c', pins: false },
   ])('$route in $namespace pins: $pins', async ({ route, namespace, pins }) => {
-    const call = await door(texts())
+    const call = await setUp(texts())
     const answer = await call(route, podIn(namespace))
     expect([answer.allowed, answer.patch !== undefined]).toEqual([true, pins])
   })
@@ -447,7 +447,7 @@ describe('routes', () => {
     { granted: 'team-a/sign', ivpol: undefined, nivpol: 'Policy sign failed: A' },
     { granted: 'team-b/sign', ivpol: undefined, nivpol: undefined },
   ])('of a cluster with $granted reach nothing else', async ({ granted, ivpol, nivpol }) => {
-    const call = await door(texts(), {}, [granted])
+    const call = await setUp(texts(), {}, [granted])
     const isNamespaced = granted.includes('/')
     for (const names of [[], ['sign'], ['sign', 'other']]) {
       const path = ['validate', ...names].join('/')
@@ -464,7 +464,7 @@ describe('routes', () => {
 
   test('variants for controllers are the policy itself, by its name', async () => {
     const text = about('pods', { name: 'sign' }).replace('apiVersions: ["*"]', 'apiVersions: [v1]')
-    const call = await door([text])
+    const call = await setUp([text])
     for (const object of [
       deployment(unsigned.pinned),
       {
@@ -509,14 +509,14 @@ describe('required', () => {
       [real(), noop()],
       [real().replace('name: real', 'name: a'), noop()],
     ]) {
-      const call = await door(texts)
+      const call = await setUp(texts)
       const { status } = await call('ivpol/validate', requestFor(podWith(images())))
       expect(status?.message).toBe(expected)
     }
   })
 
   test('evidence of one request is none for the next', async () => {
-    const call = await door([noop(), real()])
+    const call = await setUp([noop(), real()])
     await call('ivpol/validate', requestFor(podWith([signed.tagged])))
     const alone = await call('ivpol/validate/noop', requestFor(podWith([signed.tagged])))
     expect(alone.status.message).toMatch(/no policy performed a signature or attestation check/)
@@ -530,7 +530,7 @@ test('one gone image costs no other its digest, and denies', async () => {
     spec: `  matchImageReferences: [{glob: "${world.registry.host}/*"}]`,
     validations: '    - expression: "true"',
   })
-  const call = await door([text])
+  const call = await setUp([text])
   const object = podWith([signed.tagged, gone, unsigned.pinned, 'docker.io/library/xx:1'])
   const mutated = await call('ivpol/mutate', requestFor(object))
   const patch = decodePatch(mutated.patch).filter(({ path }) => path.startsWith('/spec'))

@@ -12,7 +12,7 @@ import {
   formatDeployment,
   parseDeployment,
 } from '#functions/deployment/deployment.ts'
-import type { App } from '#functions/door/exchange.ts'
+import type { App } from '#functions/middleware/http.ts'
 import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { FetchPort } from '#shared/ports.ts'

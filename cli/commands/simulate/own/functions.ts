@@ -4,9 +4,9 @@ import { isThere } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
+import { createApp } from '#functions/app.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
@@ -92,7 +92,7 @@ async function composed(
     maxBodyBytes: MAX_BODY_BYTES,
     trustingFetch: offline ? async () => ports.fetch : trustingFetch,
   }
-  const app = compose(deployment, platform, ALL_FLOWS, async () => ({
+  const app = createApp(deployment, platform, ALL_PHASES, async () => ({
     createLive: () => clients.live,
   }))
   return { mutate: app, validate: app, close: () => undefined }
@@ -102,12 +102,9 @@ function answererOf(apps: PhaseApps, base: string, by: string): Answerer {
   return async ({ url, phase, review = {} }) => {
     const started = performance.now()
     const path = `${base}${ownRoute(url)?.rest}`
-    const reply = await apps[phase].answer({
-      method: 'POST',
-      url: new URL(path, 'https://functions').href,
-      header: (name) => (name === 'content-type' ? 'application/json' : undefined),
-      body: stringifyJson(review),
-    })
+    const headers = new Map([['content-type', 'application/json']])
+    const request = { method: 'POST', url: new URL(path, 'https://functions').href, headers }
+    const reply = await apps[phase].fetch(request, { body: stringifyJson(review) })
     return { by, type: 'response', ...reply, ms: performance.now() - started }
   }
 }

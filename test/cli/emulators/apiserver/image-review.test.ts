@@ -5,8 +5,8 @@ import { type ApiServer, createApiServer } from '#cli/emulators/apiserver/server
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import type { Submission } from '#cli/http/submission.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { ALL_FLOWS } from '#functions/apps/all.ts'
-import { compose } from '#functions/apps/compose.ts'
+import { createApp } from '#functions/app.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
@@ -305,10 +305,10 @@ describe('the backend of Countersign', () => {
       ],
     })
     const deployment = await deploymentOf([noLatest], {}, { imageReview: true })
-    const app = compose(
+    const app = createApp(
       deployment,
       { env: ENV, log: () => undefined, hash: nodeHash, maxBodyBytes: 1_000_000 },
-      ALL_FLOWS,
+      ALL_PHASES,
     )
     const backend = await startNodeServer({ app, tls: certificates, host: '127.0.0.1' })
     const plugin = apiServer({

@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest'
-import { type App, textReply } from '#functions/door/exchange.ts'
+import { type App, textReply } from '#functions/middleware/http.ts'
 import { type HttpEvent, toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 
 /** An app that answers with what reached it. */
 const echo: App = {
-  answer: async ({ method, url, header, body, address, remainingMs }) =>
+  fetch: async ({ method, url, headers }, { body, address, remainingMs }) =>
     textReply(
       200,
       JSON.stringify({
         method,
         url,
-        type: header('content-type'),
+        type: headers.get('content-type'),
         body: body instanceof Uint8Array ? Buffer.from(body).toString('hex') : body,
         address,
         remainingMs: remainingMs?.(),
@@ -101,7 +101,7 @@ describe('toLambdaHandler', () => {
   })
 
   test('answers with 500 what the app itself throws', async () => {
-    const broken = { answer: () => Promise.reject(new Error('secret')) }
+    const broken = { fetch: () => Promise.reject(new Error('secret')) }
     const result = await toLambdaHandler(broken)(event, context)
     expect([result.statusCode, result.body]).toEqual([500, 'internal error\n'])
   })

@@ -1,0 +1,126 @@
+import { Hono } from 'hono/tiny'
+import type { ContextPorts } from '#shared/cluster/types.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { createIsolate, type Isolate } from '#shared/engine/isolate.ts'
+import type { ReviewPhase } from '#shared/engine/types.ts'
+import type { createLive } from './adapters/live.ts'
+import { logFault } from './adapters/log.ts'
+import { keyRingFrom, kmsFrom, missingVariables, type Platform } from './adapters/ports.ts'
+import type { Config } from './deployment/config.ts'
+import type { Deployment } from './deployment/deployment.ts'
+import { lazyEvents } from './events/lazy.ts'
+import type { AuthenticateOptions } from './middleware/authenticate.ts'
+import { type ConcurrencyOptions, InFlightReviews } from './middleware/concurrency.ts'
+import type { DeadlineOptions } from './middleware/deadline.ts'
+import {
+  type App,
+  type Env,
+  INTERNAL_ERROR,
+  NOT_FOUND,
+  respond,
+  textReply,
+  toApp,
+} from './middleware/http.ts'
+import type { LogOptions } from './middleware/log.ts'
+import type { ReviewOptions } from './middleware/review.ts'
+import { followBundles } from './policy-bundle/follow.ts'
+import type { RefreshableApp } from './policy-bundle/refresher.ts'
+
+/** The dependencies of the middleware and the engine, for one set of policies. */
+export interface Services
+  extends AuthenticateOptions,
+    DeadlineOptions,
+    ConcurrencyOptions,
+    ReviewOptions,
+    LogOptions {
+  isolate: Isolate
+}
+
+/** The Hono apps to mount, by phase. The code of an omitted one stays out of the function bundle. */
+export type Phases = { [Phase in ReviewPhase]?: (services: Services) => Hono<Env> }
+
+/** Mounts the apps of these phases beside the health checks. */
+export function mountPhases(services: Services, phases: Phases): App {
+  const app = new Hono<Env>()
+  app.get('/livez', () => respond(textReply(200, 'ok\n')))
+  app.get('/readyz', ({ env: { notReady } }) =>
+    respond(notReady === undefined ? textReply(200, 'ok\n') : textReply(503, `${notReady}\n`)),
+  )
+  for (const create of Object.values(phases)) app.route('/', create(services))
+  app.notFound(() => respond(NOT_FOUND))
+  app.onError((error, c) => {
+    // Hono would merge a reply that the handler has already returned into a `Response`.
+    c.res = undefined
+    logFault(services.log, error, 'answering')
+    return respond(INTERNAL_ERROR)
+  })
+  return toApp(app)
+}
+
+/** Loads the registry client and verifier on first use. */
+export type LiveLoader = () => Promise<{ createLive: typeof createLive }>
+
+/**
+ * Creates the app that a runtime serves. Missing variables are logged once and fail only the
+ * operations that need them. The app always starts, so that it can deny.
+ */
+export function createApp(
+  deployment: Deployment,
+  platform: Platform,
+  phases: Phases,
+  live: LiveLoader = () => import('./adapters/live.ts'),
+): App & Partial<RefreshableApp> {
+  const { config } = deployment
+  const { log, env } = platform
+  const missing = missingVariables(config, env)
+  if (missing.length > 0) log({ level: 'error', event: 'start', missingVariables: missing })
+  const audited = config.clusters.flatMap(({ name, mode }) => (mode === 'audit' ? [name] : []))
+  if (audited.length > 0) log({ level: 'warn', event: 'audit-mode', clusters: audited })
+  const createServices = servicesFactory(config, platform, live)
+  const build = (current: Deployment) => mountPhases(createServices(current), phases)
+  if (config.policyBundle === undefined) return build(deployment)
+  return followBundles({ deployment, platform, phases: Object.keys(phases), build })
+}
+
+/**
+ * The services of successive policy bundles share everything that is independent of policies:
+ * connections, credentials, keys and queued events.
+ */
+function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
+  const { now = Date.now, log, hash, maxBodyBytes } = platform
+  const kms = kmsFrom(platform)
+  const keyRing = keyRingFrom(config, platform, kms)
+  const events = lazyEvents(config, platform)
+  const metrics = platform.metrics === true && config.metrics !== false
+  const inFlight = new InFlightReviews(now, platform.maxReviewMemoryBytes)
+  // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
+  const loaded = new WeakMap<Config['kms'], Live>()
+  let context: ContextPorts | undefined
+  return (deployment: Deployment): Services => {
+    const { config, policies } = deployment
+    const isolate = createIsolate({
+      policies,
+      live: async () => {
+        const known = loaded.get(config.kms)
+        if (known !== undefined) return known
+        const { createLive } = await live()
+        // Concurrent requests share the instance that was created first.
+        const made = loaded.get(config.kms) ?? createLive(config, platform, kms)
+        loaded.set(config.kms, made)
+        return made
+      },
+      context: async () => {
+        const { createContextPorts } = await import('./adapters/cluster-access.ts')
+        context ??= createContextPorts(config, platform)
+        return context
+      },
+      keyRing,
+      outcomes: {
+        onMissing: config.outcomes.onMissing,
+        lifetimeMs: config.outcomes.lifetimeSeconds * 1000,
+      },
+      now,
+    })
+    return { deployment, isolate, inFlight, maxBodyBytes, now, log, hash, events, metrics }
+  }
+}

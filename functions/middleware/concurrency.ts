@@ -1,0 +1,203 @@
+import type { MiddlewareHandler } from 'hono'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import {
+  DEADLINE_RESERVE_MS,
+  MAX_REVIEW_MEMORY_BYTES,
+  REVIEW_MEMORY_SHARE,
+  SLOW_BODY_MS,
+  SMALL_REVIEW_BYTES,
+} from '#shared/limits/review.ts'
+import { MIB } from '#shared/limits/units.ts'
+import type { DeadlineVariables } from './deadline.ts'
+import type { Env } from './http.ts'
+
+export interface ConcurrencyOptions {
+  /** All apps of an instance share it. */
+  inFlight: InFlightReviews
+  /** Epoch milliseconds. */
+  now: () => number
+}
+
+export interface ConcurrencyVariables extends DeadlineVariables {
+  slot: ReviewSlot
+}
+
+/**
+ * Counts the request among those in flight. One past the limit goes on with `slot.refused` set,
+ * because the API server needs a response with the review's uid.
+ */
+export function concurrency({
+  inFlight,
+  now,
+}: ConcurrencyOptions): MiddlewareHandler<Env<ConcurrencyVariables>> {
+  return async (c, next) => {
+    const endsAt = now() + c.get('deadline').timeMs + DEADLINE_RESERVE_MS
+    const slot = inFlight.enter(c.get('cluster'), endsAt)
+    c.set('slot', slot)
+    try {
+      await next()
+    } finally {
+      slot.release()
+    }
+  }
+}
+
+/** One review's part of the instance's memory. */
+export interface ReviewMemory {
+  /**
+   * Sets how much the review holds. If that does not fit, it holds nothing and gets the error.
+   * A body that is still arriving passes `drop`, which is called if it is slow and others need room.
+   */
+  hold(bytes: number, drop?: (error: AdmissionError) => void): AdmissionError | undefined
+}
+
+/** A review's place among those in flight. */
+export interface ReviewSlot extends ReviewMemory {
+  /** Set if the cluster is at its `limits.concurrentReviews`. */
+  refused: AdmissionError | undefined
+  release(): void
+}
+
+/** An in-flight review. Times are epoch milliseconds. */
+interface Review {
+  load: Load
+  startedAt: number
+  endsAt: number
+  /** False for one that was refused at the concurrency limit, and only has its body read. */
+  isCounted: boolean
+  bytes: number
+  drop: ((error: AdmissionError) => void) | undefined
+}
+
+/** What one cluster has in flight. */
+interface Load {
+  cluster: ClusterConfig
+  reviews: number
+  /** The memory of its small reviews. */
+  smallBytes: number
+}
+
+/**
+ * Bounds the number of in-flight reviews of each cluster, and the memory of all. Nothing waits here:
+ * a review past a bound is refused. A platform may drop a request silently when the caller
+ * disconnects, so reviews past their deadline are treated as finished.
+ */
+export class InFlightReviews {
+  readonly #reviews = new Set<Review>()
+  readonly #loads = new Map<ClusterConfig, Load>()
+  readonly #now: () => number
+  readonly #maxBytes: number
+  #bytes = 0
+
+  constructor(now: () => number, maxBytes = MAX_REVIEW_MEMORY_BYTES) {
+    this.#now = now
+    this.#maxBytes = maxBytes
+  }
+
+  /** Takes a slot until it is released, or until `endsAt`. */
+  enter(cluster: ClusterConfig, endsAt: number): ReviewSlot {
+    const load = this.#loads.get(cluster) ?? { cluster, reviews: 0, smallBytes: 0 }
+    this.#loads.set(cluster, load)
+    const most = cluster.limits?.concurrentReviews ?? Number.POSITIVE_INFINITY
+    const startedAt = this.#now()
+    const [oldest] = this.#reviews
+    if (load.reviews >= most || (oldest && oldest.endsAt <= startedAt)) this.#releaseOverdue()
+    const isCounted = load.reviews < most
+    const review: Review = { load, startedAt, endsAt, isCounted, bytes: 0, drop: undefined }
+    this.#reviews.add(review)
+    if (isCounted) load.reviews++
+    return {
+      refused: isCounted ? undefined : tooMany(cluster),
+      hold: (bytes, drop) => this.#hold(review, bytes, drop),
+      release: () => this.#release(review),
+    }
+  }
+
+  #hold(review: Review, bytes: number, drop: Review['drop']): AdmissionError | undefined {
+    this.#set(review, 0)
+    if (bytes === 0) return undefined
+    if (!this.#reviews.has(review)) return bodyTooLate()
+    const most = this.#maxBytes * REVIEW_MEMORY_SHARE
+    if (bytes > most) return neverFits(bytes, most)
+    if (!this.#fits(review, bytes) && !this.#makeRoom(review, bytes)) return this.#full(review)
+    this.#set(review, bytes, drop)
+    return undefined
+  }
+
+  /**
+   * Large reviews leave a part of the memory to small ones. A cluster's small reviews leave the same
+   * part of what they find, so the next cluster always has room.
+   */
+  #fits({ load }: Review, bytes: number): boolean {
+    if (bytes > SMALL_REVIEW_BYTES) {
+      return this.#bytes + bytes <= this.#maxBytes * REVIEW_MEMORY_SHARE
+    }
+    const available = this.#maxBytes - this.#bytes + load.smallBytes
+    return load.smallBytes + bytes <= available * REVIEW_MEMORY_SHARE
+  }
+
+  /** Drops slow bodies, oldest first, until the review fits. */
+  #makeRoom(review: Review, bytes: number): boolean {
+    this.#releaseOverdue(review)
+    const now = this.#now()
+    for (const other of this.#reviews) {
+      if (this.#fits(review, bytes)) return true
+      const { drop, startedAt } = other
+      if (drop === undefined || now - startedAt < SLOW_BODY_MS) continue
+      this.#set(other, 0)
+      drop(this.#full(other))
+    }
+    return this.#fits(review, bytes)
+  }
+
+  #set(review: Review, bytes: number, drop?: Review['drop']): void {
+    const small = (count: number) => (count > SMALL_REVIEW_BYTES ? 0 : count)
+    this.#bytes += bytes - review.bytes
+    review.load.smallBytes += small(bytes) - small(review.bytes)
+    review.bytes = bytes
+    review.drop = drop
+  }
+
+  #releaseOverdue(except?: Review): void {
+    const now = this.#now()
+    for (const review of this.#reviews) {
+      if (review.endsAt <= now && review !== except) this.#release(review)
+    }
+  }
+
+  #release(review: Review): void {
+    this.#set(review, 0)
+    if (this.#reviews.delete(review) && review.isCounted) review.load.reviews--
+  }
+
+  #full({ load }: Review): AdmissionError {
+    return new AdmissionError(
+      'TOO_MANY_REVIEWS',
+      `this instance has no room for this review of cluster ${load.cluster.name} in its ${mib(this.#maxBytes)} of memory for reviews under way; try again`,
+    )
+  }
+}
+
+/** The error for a body that is not complete at the deadline. */
+export function bodyTooLate(): AdmissionError {
+  return new AdmissionError('DEADLINE_EXCEEDED', 'the body did not arrive in time')
+}
+
+function tooMany({ name }: ClusterConfig): AdmissionError {
+  return new AdmissionError(
+    'TOO_MANY_REVIEWS',
+    `cluster ${name} has as many reviews under way as limits.concurrentReviews allows; try again`,
+  )
+}
+
+function neverFits(bytes: number, most: number): AdmissionError {
+  return new AdmissionError(
+    'REQUEST_TOO_LARGE',
+    `the review would take up to ${mib(bytes)} of memory, and this instance allows one review ${mib(most)}; make the object smaller, or exclude it with a matchCondition`,
+  )
+}
+
+function mib(bytes: number): string {
+  return `${Math.ceil(bytes / MIB)} MiB`
+}

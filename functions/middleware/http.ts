@@ -1,0 +1,108 @@
+import type { Hono } from 'hono/tiny'
+import type { ClientCertificate } from '#functions/adapters/ports.ts'
+import type { AfterAnswer } from '#functions/events/types.ts'
+import type { Bytes } from '#shared/bytes.ts'
+import type { AdmissionError } from '#shared/errors.ts'
+
+// Node implements `Request`, `Response` and their streams in JavaScript: loading them doubles a cold
+// start, and using them doubles a review. Hono needs neither, so the apps take a request-like object
+// and return a plain reply. Handlers therefore use `respond` instead of `c.json` and `c.text`, and
+// `c.env.body` instead of `c.req.text`.
+
+/** The members of `Request` that the apps read. */
+export interface RequestLike {
+  method: string
+  /** Absolute and normalised, as `URL` writes it. */
+  url: string
+  /** Takes lower-case names. Repeated headers are joined with commas. */
+  headers: { get(name: string): string | null | undefined }
+}
+
+/**
+ * Passes a body's chunks to `take`, until the body ends, `take` returns false or the signal fires.
+ * Rejects if the connection closes first.
+ */
+export type BodySource = (
+  take: (chunk: Uint8Array) => boolean,
+  signal: AbortSignal,
+) => Promise<void>
+
+/** Hono's `c.env`: the runtime passes these with each request. */
+export interface Bindings {
+  /** A source is read only after the caller has authenticated. */
+  body: string | Bytes | BodySource
+  /** The source address, from the connection or the platform; never from a header that callers can write. */
+  address?: string | undefined
+  /** Reads the client certificate that the connection or the platform has verified. Never throws. */
+  certificate?: (() => ClientCertificate | undefined) | undefined
+  /** The milliseconds that the platform still grants this invocation. */
+  remainingMs?: (() => number) | undefined
+  /** The time spent before the request reached this app. */
+  waitedMs?: number | undefined
+  /** Set if there are no valid policies: the review fails with this error, unevaluated. */
+  refused?: AdmissionError | undefined
+  /** Set if `/readyz` should fail, to the reason. */
+  notReady?: string | undefined
+  /** Registers background work with the runtime. If absent, the work runs detached. */
+  afterAnswer?: AfterAnswer | undefined
+}
+
+/** The Hono environment of an app or middleware with these context variables. */
+export interface Env<Variables extends object = object> {
+  Bindings: Bindings
+  Variables: Variables
+}
+
+/** A response. */
+export interface Reply {
+  status: number
+  /** By lower-case name. */
+  headers: Readonly<Record<string, string>>
+  body: string
+}
+
+/** A Hono app as the runtimes call it. */
+export interface App {
+  /** Never rejects. */
+  fetch(request: RequestLike, bindings: Bindings): Promise<Reply>
+}
+
+/** Adapts a Hono app whose handlers all use `respond`. The runtime omits the body for HEAD. */
+export function toApp(hono: Hono<Env>): App {
+  return {
+    async fetch(request, bindings) {
+      const { method, url, headers } = request
+      // Hono also routes HEAD as GET, but builds a `Response` for it.
+      const routed = method === 'HEAD' ? { method: 'GET', url, headers } : request
+      try {
+        return (await hono.fetch(routed as Request, bindings)) as unknown as Reply
+      } catch {
+        // Hono passes only instances of `Error` to `onError`.
+        return INTERNAL_ERROR
+      }
+    },
+  }
+}
+
+/** Returns a plain reply from a handler. Hono passes it on without reading it. */
+export function respond(reply: Reply): Response {
+  return reply as unknown as Response
+}
+
+const TEXT_HEADERS = { 'content-type': 'text/plain; charset=utf-8' }
+const JSON_HEADERS = { 'content-type': 'application/json' }
+
+/** A plain-text response. */
+export function textReply(status: number, body: string): Reply {
+  return { status, headers: TEXT_HEADERS, body }
+}
+
+/** A successful response with this JSON text. */
+export function jsonReply(body: string): Reply {
+  return { status: 200, headers: JSON_HEADERS, body }
+}
+
+/** Unknown paths and failed authentication get this same response, so that it reveals nothing. */
+export const NOT_FOUND: Reply = { status: 404, headers: {}, body: '' }
+
+export const INTERNAL_ERROR = textReply(500, 'internal error\n')

@@ -1,0 +1,147 @@
+import type { MiddlewareHandler } from 'hono'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { EmitEvents } from '#functions/events/types.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { toHex, utf8 } from '#shared/bytes.ts'
+import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
+import type { AdmissionError } from '#shared/errors.ts'
+import type { HashPort, LogPort } from '#shared/ports.ts'
+import type { DeadlineVariables } from './deadline.ts'
+import type { Env } from './http.ts'
+import { embeddedMetrics } from './metrics.ts'
+
+export interface LogOptions {
+  deployment: Deployment
+  /** Epoch milliseconds. */
+  now: () => number
+  log: LogPort
+  hash: HashPort
+  /** Called for every review that was read and decided. */
+  events?: EmitEvents | undefined
+  /** Adds embedded metrics to decision records. */
+  metrics?: boolean
+}
+
+/** The result of a review, for the log and for events. */
+export interface Outcome extends Partial<Pick<EngineCall, 'scope' | 'policies'>> {
+  /** The hash of the cluster's policies and exceptions. */
+  policySet: string
+  /** For an ImageReview, the request for a Pod that stands for it. */
+  request?: AdmissionRequest | undefined
+  /** Only an AdmissionReview has an operation and a user. */
+  operation?: string
+  username?: string
+  decision?: EngineDecision
+  error?: AdmissionError | undefined
+  /** The status of a plain-text response. */
+  httpStatus?: number
+}
+
+export interface LogVariables extends DeadlineVariables {
+  outcome?: Outcome
+}
+
+/** Writes one log line for each request, `refused` or `decision`, and emits a decision's events. */
+export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<Env<LogVariables>> {
+  const { now, hash, events, metrics } = options
+  const deployment = options.deployment.hash.slice(0, 12)
+  return async (c, next) => {
+    const started = now() - (c.env.waitedMs ?? 0)
+    await next()
+    const refused = c.get('refusal')
+    if (refused !== undefined) {
+      const { refusal, cluster } = refused
+      const { address } = c.env
+      options.log({ level: 'warn', event: 'refused', refusal, cluster, phase, address })
+    }
+    const outcome = c.get('outcome')
+    // The app's error handler has logged a handler that threw.
+    if (outcome === undefined) return
+    const cluster = c.get('cluster')
+    const timeoutMs = c.get('deadline').timeMs
+    const trace = traceId(c.req.header('traceparent'))
+    const time = now()
+    const ms = time - started
+    options.log({
+      level: outcome.error === undefined ? 'info' : 'error',
+      event: 'decision',
+      ...decisionRecord(cluster, phase, outcome, hash),
+      trace,
+      deployment,
+      policySet: outcome.policySet,
+      timeoutMs,
+      ms,
+      ...(metrics && embeddedMetrics(outcome, time)),
+    })
+    const { request, decision } = outcome
+    if (events === undefined || request === undefined || decision === undefined) return
+    const about = { cluster: cluster.name, phase, mode: cluster.mode, trace, time, ms }
+    events({ ...about, deployment, request, decision }, timeoutMs - ms, c.env.afterAnswer)
+  }
+}
+
+/** The trace id of a W3C `traceparent` header, or undefined. */
+function traceId(traceparent: string | undefined): string | undefined {
+  return /^[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}/.exec(traceparent ?? '')?.[1]
+}
+
+/**
+ * The log record of one review. A user appears as a hash, which is stable within a cluster. Objects,
+ * tokens and headers do not appear.
+ */
+export function decisionRecord(
+  { name: cluster, mode }: Pick<ClusterConfig, 'name' | 'mode'>,
+  phase: ReviewPhase,
+  outcome: Outcome,
+  hash: HashPort,
+): Record<string, unknown> {
+  const { scope, policies, request, operation, username, decision, error, httpStatus } = outcome
+  return {
+    cluster,
+    phase,
+    mode: mode === 'audit' ? mode : undefined,
+    scope,
+    asked: policies?.length ? policies : undefined,
+    uid: request?.uid,
+    operation,
+    kind: request && formatKind(request.kind.group, request.kind.version, request.kind.kind),
+    subResource: request?.subResource,
+    namespace: request?.namespace,
+    name: request?.name,
+    dryRun: request?.dryRun || undefined,
+    user: username === undefined ? undefined : hashUser(cluster, username, hash),
+    verdict: decision === undefined ? 'unreadable' : decision.allowed ? 'allow' : 'deny',
+    cause: decision && causeOf(decision, error !== undefined),
+    code: decision?.status?.code ?? httpStatus,
+    message: decision?.status?.message,
+    warnings: decision?.warnings.length || undefined,
+    ...decision?.record,
+    // The log gets the full message even if the response hides it.
+    ...(error && { error: { code: error.code, message: error.message } }),
+  }
+}
+
+/**
+ * Why a request is denied, or would be outside audit mode: a policy rejected it, or verification
+ * was inconclusive. Alarms watch the latter.
+ */
+function causeOf(
+  { status, audited }: EngineDecision,
+  hasError: boolean,
+): 'rejected' | 'inconclusive' | undefined {
+  const denial = status ?? audited
+  if (denial === undefined) return undefined
+  const causes = denial.details?.causes ?? []
+  return hasError || causes.some(({ reason }) => reason === 'ImageVerificationError')
+    ? 'inconclusive'
+    : 'rejected'
+}
+
+function formatKind(group: string, version: string, kind: string): string {
+  return group === '' ? `${version}/${kind}` : `${group}/${version}/${kind}`
+}
+
+function hashUser(cluster: string, username: string, hash: HashPort): string {
+  return toHex(hash.sha256(utf8(`${cluster}\n${username}`))).slice(0, 16)
+}

@@ -1,0 +1,70 @@
+import type { EngineDecision } from '#shared/engine/types.ts'
+import type { AdmissionError } from '#shared/errors.ts'
+import type { LogPort } from '#shared/ports.ts'
+
+/** The CloudWatch namespace. `stagedLog` appends the stage, if there is one. */
+export const METRICS_NAMESPACE = 'Countersign'
+
+/** The environment variable that holds the deployment's stage. */
+export const STAGE_VARIABLE = 'COUNTERSIGN_STAGE'
+
+/** The inputs of the metrics. Only `calls` and `seal` of the decision's record are read. */
+interface Measured {
+  decision?: EngineDecision
+  error?: AdmissionError | undefined
+}
+
+/** The metric directive. Its names refer to top-level fields of the log record. */
+const DEFINITION = [
+  {
+    Namespace: METRICS_NAMESPACE,
+    Dimensions: [['cluster', 'phase', 'verdict']],
+    Metrics: [
+      { Name: 'reviews', Unit: 'Count' },
+      { Name: 'ms', Unit: 'Milliseconds' },
+      { Name: 'registryCalls', Unit: 'Count' },
+      { Name: 'kmsCalls', Unit: 'Count' },
+      { Name: 'sealUsed', Unit: 'Count' },
+      { Name: 'faults', Unit: 'Count' },
+    ],
+  },
+]
+
+/**
+ * The fields that add metrics, in CloudWatch's embedded metric format, to a decision's log record.
+ * A separate line would repeat the dimensions and be billed and stored again.
+ *
+ * @param time epoch milliseconds
+ */
+export function embeddedMetrics(
+  { decision, error }: Measured,
+  time: number,
+): Record<string, unknown> {
+  const { calls, seal } = decision?.record ?? {}
+  // The engine writes numbers; a decision that it did not make has no calls.
+  const { registry = 0, kms = 0 } = (calls ?? {}) as { registry?: number; kms?: number }
+  return {
+    reviews: 1,
+    registryCalls: registry,
+    kmsCalls: kms,
+    sealUsed: seal === 'open' ? 1 : 0,
+    faults: error === undefined ? 0 : 1,
+    _aws: { Timestamp: time, CloudWatchMetrics: DEFINITION },
+  }
+}
+
+/**
+ * Wraps a log so that its metrics use a per-stage namespace, which keeps the metrics and alarms of
+ * stages in one account apart. Returns `log` itself if there is no stage.
+ */
+export function stagedLog(log: LogPort, stage: unknown): LogPort {
+  if (typeof stage !== 'string' || stage === '') return log
+  const Namespace = `${METRICS_NAMESPACE}/${stage}`
+  return (record) => {
+    // `_aws` is either absent or built from a directive like `DEFINITION`.
+    const embedded = record._aws as { CloudWatchMetrics: readonly object[] } | undefined
+    if (embedded === undefined) return log(record)
+    const CloudWatchMetrics = embedded.CloudWatchMetrics.map((each) => ({ ...each, Namespace }))
+    log({ ...record, _aws: { ...embedded, CloudWatchMetrics } })
+  }
+}

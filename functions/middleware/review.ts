@@ -1,0 +1,255 @@
+import type { Context, MiddlewareHandler } from 'hono'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import {
+  type ClusterPolicies,
+  type Deployment,
+  policiesOf,
+} from '#functions/deployment/deployment.ts'
+import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
+import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
+import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
+import { type EngineCall, type EngineDecision, pinScopeOf } from '#shared/engine/types.ts'
+import {
+  type AdmissionError,
+  type ErrorCode,
+  publicFault,
+  toAdmissionError,
+} from '#shared/errors.ts'
+import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
+import { admitInAuditMode } from '#shared/policy/decide.ts'
+import type { HashPort } from '#shared/ports.ts'
+import { type Body, readBody } from './body.ts'
+import type { ConcurrencyVariables } from './concurrency.ts'
+import { type Env, jsonReply, respond, textReply } from './http.ts'
+import type { LogVariables, Outcome } from './log.ts'
+
+/** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
+export const AUDIT_POLICY_SET = 'image-policy-set'
+/** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
+export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
+
+export interface ReviewOptions {
+  deployment: Deployment
+  hash: HashPort
+  maxBodyBytes: number
+}
+
+export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
+  /** The AdmissionReview's request. */
+  request: AdmissionRequest
+  /** The engine's input from the route and the cluster's config. */
+  call: EngineCall
+  /** The names in the URL that are not among the cluster's policies. */
+  unknownPolicies: readonly string[]
+  policySet: string
+  phase: Phase
+}
+
+type ReviewContext = Context<Env<ReviewVariables>>
+
+/** The status of a review whose uid cannot be read; 400 for any other error. */
+const TEXT_STATUS: Partial<Record<ErrorCode, number>> = {
+  TOO_MANY_REVIEWS: 429,
+  REQUEST_TOO_LARGE: 413,
+  CONTENT_TYPE_UNSUPPORTED: 415,
+}
+
+/**
+ * Reads the AdmissionReview and looks up the policies that the URL names. A review that cannot be
+ * read gets the decision of `onUnreadable` if its uid can be found, and a plain-text error otherwise.
+ */
+export function review(
+  { deployment, hash, maxBodyBytes }: ReviewOptions,
+  phase: Phase,
+  onUnreadable: (error: AdmissionError) => Decision,
+): MiddlewareHandler<Env<ReviewVariables>> {
+  const clusterPolicies = perCluster((cluster) => policiesOf(deployment, cluster, hash))
+  return async (c, next) => {
+    const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
+    const granted = clusterPolicies(c.get('cluster'))
+    const call = engineCall(c, granted)
+    const { scope, policies } = call
+    c.set('call', call)
+    c.set('phase', phase)
+    c.set('policySet', granted.policySet)
+    if ('request' in parsed) {
+      c.set('request', parsed.request)
+      c.set(
+        'unknownPolicies',
+        policies.filter((name) => !granted.names[scope].has(name)),
+      )
+      return next()
+    }
+    const { uid, error } = parsed
+    if (uid !== undefined) return respondToUid(c, uid, { decision: onUnreadable(error), error })
+    const httpStatus = TEXT_STATUS[error.code] ?? 400
+    c.set('outcome', { scope, policies, policySet: granted.policySet, httpStatus, error })
+    return respond(textReply(httpStatus, `${error.message}\n`))
+  }
+}
+
+/** Caches a value for each cluster of the config. */
+export function perCluster<T>(
+  compute: (cluster: ClusterConfig) => T,
+): (cluster: ClusterConfig) => T {
+  const cache = new Map<ClusterConfig, T>()
+  return (cluster) => {
+    const value = cache.get(cluster) ?? compute(cluster)
+    cache.set(cluster, value)
+    return value
+  }
+}
+
+/** Reads the body within the cluster's size limit, the deadline and the instance's memory. */
+export function readReviewBody<Variables extends ConcurrencyVariables>(
+  c: Context<Env<Variables>>,
+  maxBodyBytes: number,
+): Promise<Body> {
+  const { cluster, deadline, slot } = c.var
+  const limit = Math.min(maxBodyBytes, cluster.limits?.bodyBytes ?? maxBodyBytes)
+  const sent = { type: c.req.header('content-type'), body: c.env.body }
+  return readBody(sent, limit, deadline.signal, slot)
+}
+
+function parseBody(
+  body: Body,
+): { request: AdmissionRequest } | { error: AdmissionError; uid: string | undefined } {
+  if (body.status === 'refused') return { error: body.error, uid: peekUid(body.head) }
+  let value: JsonValue | undefined
+  try {
+    value = parseJson(body.text)
+    return { request: parseReview(value) }
+  } catch (thrown) {
+    const error = toAdmissionError(thrown, 'reading the AdmissionReview')
+    return { error, uid: value === undefined ? peekUid(body.text) : readUid(value) }
+  }
+}
+
+function engineCall(c: ReviewContext, { granted, exceptions }: ClusterPolicies): EngineCall {
+  const cluster = c.get('cluster')
+  const { signal, timeMs } = c.get('deadline')
+  return {
+    cluster: cluster.name,
+    scope: c.req.param('scope') === 'nivpol' ? 'nivpol' : 'ivpol',
+    policies: namedPolicies(c.req.path),
+    webhookSelects: cluster.api === undefined,
+    pin: pinScopeOf(cluster),
+    signal,
+    timeMs,
+    granted,
+    ...(exceptions && { exceptions }),
+  }
+}
+
+/**
+ * The policy names in `/v1/<cluster>/<token>/<scope>/<phase>/<policy>…`, ignoring empty segments. A
+ * path without names selects every policy. In Kyverno a trailing slash would select none and admit
+ * everything.
+ */
+export function namedPolicies(path: string): string[] {
+  return path
+    .split('/')
+    .slice(6)
+    .filter((segment) => segment !== '')
+    .map(decodeSegment)
+}
+
+function decodeSegment(segment: string): string {
+  try {
+    return decodeURIComponent(segment)
+  } catch {
+    // No policy is named like this, so it is reported as not loaded.
+    return segment
+  }
+}
+
+/** A decision, and the error that led to it, if any. */
+export interface Evaluation {
+  decision: EngineDecision
+  error?: AdmissionError | undefined
+}
+
+/**
+ * Runs the engine within the deadline. `onError` decides if it throws, is late, or may not run:
+ * past the concurrency limit, or without valid policies.
+ */
+export async function evaluate(
+  c: ReviewContext,
+  engine: (request: AdmissionRequest, call: EngineCall) => Promise<EngineDecision>,
+  onError: (error: AdmissionError) => Decision,
+): Promise<Evaluation> {
+  try {
+    const refused = c.get('slot').refused ?? c.env.refused
+    if (refused !== undefined) throw refused
+    return { decision: await c.get('deadline').race(engine(c.get('request'), c.get('call'))) }
+  } catch (thrown) {
+    const error = toAdmissionError(thrown, `evaluating the ${c.get('phase')} phase`)
+    return { decision: onError(error), error }
+  }
+}
+
+/** Denies an object that could not be checked. The message of an internal error is only logged. */
+export function denyUnchecked(error: AdmissionError): Decision {
+  return errorDecision(publicFault(error))
+}
+
+/**
+ * Adds a warning about policy names that the cluster does not have, which Kyverno would ignore.
+ * `onAllowed` may also turn an admission into a denial.
+ */
+export function reportUnknownPolicies(
+  decision: EngineDecision,
+  names: readonly string[],
+  onAllowed?: (message: string) => Decision,
+): EngineDecision {
+  if (names.length === 0) return decision
+  const listed = names.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
+  const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
+  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
+  const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision
+  return {
+    ...decision,
+    allowed,
+    ...(status && { status }),
+    warnings: [...decision.warnings, text],
+    auditAnnotations: { ...decision.auditAnnotations, [AUDIT_NOT_LOADED]: text },
+    record: { ...decision.record, notLoaded: list },
+  }
+}
+
+/** Applies the cluster's audit mode and adds the policy set annotation. */
+export function finalizeDecision(
+  reached: EngineDecision,
+  { mode }: ClusterConfig,
+  policySet: string,
+): EngineDecision {
+  const decision = mode === 'audit' ? admitInAuditMode(reached) : reached
+  const auditAnnotations = { ...decision.auditAnnotations, [AUDIT_POLICY_SET]: policySet }
+  return { ...decision, auditAnnotations }
+}
+
+/** Responds with an AdmissionReview. Its status is 200 for a denial too: the API server reads no other. */
+export function respondWithReview(
+  c: ReviewContext,
+  decision: EngineDecision,
+  error: AdmissionError | undefined,
+): Response {
+  const request = c.get('request')
+  const { uid, operation, userInfo } = request
+  const username = userInfo.username ?? ''
+  return respondToUid(c, uid, { decision, error, request, operation, username })
+}
+
+function respondToUid(
+  c: ReviewContext,
+  uid: string,
+  details: Evaluation & Pick<Outcome, 'request' | 'operation' | 'username'>,
+): Response {
+  const { scope, policies } = c.get('call')
+  const policySet = c.get('policySet')
+  const decision = finalizeDecision(details.decision, c.get('cluster'), policySet)
+  // The result of toReview is JSON by construction; interfaces just have no index signature.
+  const text = stringifyJson(toReview(uid, decision, c.get('phase')) as unknown as JsonValue)
+  c.set('outcome', { ...details, decision, scope, policies, policySet })
+  return respond(jsonReply(text))
+}

@@ -1,0 +1,44 @@
+import { Hono } from 'hono/tiny'
+import { admitted, errorDecision } from '#shared/admission/response.ts'
+import type { Decision } from '#shared/admission/types.ts'
+import { createMutate } from '#shared/engine/mutate.ts'
+import type { AdmissionError } from '#shared/errors.ts'
+import type { Services } from './app.ts'
+import { authenticate } from './middleware/authenticate.ts'
+import { concurrency } from './middleware/concurrency.ts'
+import { deadline } from './middleware/deadline.ts'
+import type { Env } from './middleware/http.ts'
+import { log } from './middleware/log.ts'
+import { evaluate, reportUnknownPolicies, respondWithReview, review } from './middleware/review.ts'
+
+/** The mutating webhook. It allows, with a patch that pins digests and adds the outcomes and their seal. */
+export function createMutateApp(services: Services, mutate = createMutate(services.isolate)) {
+  const app = new Hono<Env>()
+  app.post(
+    '/v1/:cluster/:token/:scope{ivpol|nivpol}/mutate/*',
+    log(services, 'mutate'),
+    authenticate(services),
+    deadline(services, 'mutateSeconds'),
+    concurrency(services),
+    review(services, 'mutate', denyIfMalformed),
+    async (c) => {
+      const { decision, error } = await evaluate(c, mutate, allowUnchanged)
+      return respondWithReview(c, reportUnknownPolicies(decision, c.get('unknownPolicies')), error)
+    },
+  )
+  return app
+}
+
+/** This is safe: without a patch, the validate phase finds no seal and does not rely on one. */
+function allowUnchanged(error: AdmissionError): Decision {
+  return admitted({
+    warnings: ['images were not pinned: the mutate phase did not finish'],
+    auditAnnotations: { 'mutate-error': error.code },
+    record: { error: error.code },
+  })
+}
+
+/** A review that was not read for lack of memory is treated like one past the concurrency limit. */
+function denyIfMalformed(error: AdmissionError): Decision {
+  return error.code === 'TOO_MANY_REVIEWS' ? allowUnchanged(error) : errorDecision(error)
+}

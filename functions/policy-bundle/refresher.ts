@@ -1,0 +1,331 @@
+import { getQueryParam } from 'hono/utils/url'
+import type { Platform, SharedBundle } from '#functions/adapters/ports.ts'
+import type { PolicyBundleConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { parseDuration, timeLeftMs } from '#functions/middleware/deadline.ts'
+import type { App, Bindings, Reply, RequestLike } from '#functions/middleware/http.ts'
+import { fromUtf8, utf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import {
+  MAX_POLICY_BUNDLE_REFRESHES,
+  POLICY_BUNDLE_POLL_MS,
+  POLICY_BUNDLE_RETRY_MS,
+  POLICY_BUNDLE_TIMEOUT_MS,
+  POLICY_BUNDLE_WAIT_MS,
+} from '#shared/limits/policy-bundle.ts'
+import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { wait, withTimeout } from '#shared/timeout.ts'
+import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
+import { CatchUp } from './catch-up.ts'
+import { openBundle } from './envelope.ts'
+import { asBundleFault } from './faults.ts'
+import { type BundleKey, bundleKey } from './key.ts'
+import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
+import { fetchBundle, nameOf } from './source/fetch.ts'
+
+/** The inputs of an app that follows policy bundles. */
+export interface FollowOptions {
+  /** The deployment embedded at build time. */
+  deployment: Deployment
+  platform: Platform
+  /** The phases that the app serves, for the log. */
+  phases: readonly string[]
+  /** Builds the app for a set of policies. */
+  build: (deployment: Deployment) => App
+}
+
+/** An app that follows policy bundles. */
+export interface RefreshableApp extends App {
+  /** Fetches the policy bundle if that is due, for a server that has time between requests. */
+  refresh(): Promise<BundleState>
+}
+
+/** The state of an app that follows policy bundles. */
+export interface BundleState {
+  /** False while it has no valid policies. */
+  hasPolicies: boolean
+  /** The sequence of the policy bundle in use, if there is one. */
+  sequence: number | undefined
+  /** The last successful refresh, or else the start. Epoch milliseconds. */
+  confirmedAt: number
+}
+
+/**
+ * Keeps policies up to date and routes each request to the app for the current ones. Throws
+ * TypeError for a config without a `policyBundle`.
+ */
+export function createRefresher(options: FollowOptions): RefreshableApp {
+  const { policyBundle } = options.deployment.config
+  if (policyBundle === undefined) throw new TypeError('the config has no policyBundle')
+  return new PolicyRefresher(options, policyBundle)
+}
+
+/** The policy bundle in use and the app built from it. */
+interface InUse {
+  accepted: Accepted
+  app: App
+  etag: string | undefined
+}
+
+/**
+ * Holds settled values only: the current app and when to refresh next. Each refresh runs within the
+ * request that started it, and no request awaits another's promise. Workers forbid that, and on
+ * other platforms the other request may be killed silently.
+ */
+class PolicyRefresher implements RefreshableApp {
+  readonly #options: FollowOptions
+  readonly #settings: PolicyBundleConfig
+  readonly #key: BundleKey
+  readonly #embedded: App
+  readonly #now: () => number
+  readonly #catchUp: CatchUp | undefined
+  #inUse: InUse | undefined
+  /** The time of the last successful refresh, or of the refresher's creation. */
+  #confirmedAt: number
+  /** The start of the last completed refresh, if any, and the interval until the next. */
+  #lastRefresh: { at: number; intervalMs: number } | undefined
+  /** A running refresh blocks others until this time. */
+  #busyUntil = 0
+  /** Start times of the initial refreshes, those begun before any has completed. */
+  #initialStarts: number[] = []
+
+  constructor(options: FollowOptions, settings: PolicyBundleConfig) {
+    const { deployment, platform, build } = options
+    this.#options = options
+    this.#settings = settings
+    this.#key = bundleKey(settings, deployment.config, platform)
+    this.#embedded = build(deployment)
+    this.#now = platform.now ?? Date.now
+    this.#confirmedAt = this.#now()
+    this.#catchUp =
+      platform.serverBundles &&
+      new CatchUp(platform.serverBundles, {
+        sequence: () => this.#inUse?.accepted.payload.sequence,
+        adopt: (bundle) => this.#adopt(bundle),
+        now: this.#now,
+      })
+  }
+
+  async fetch(request: RequestLike, bindings: Bindings): Promise<Reply> {
+    // Health probes neither trigger nor wait for a refresh.
+    if (request.method !== 'POST') return this.#app().fetch(request, bindings)
+    const timeout = readTimeout(request)
+    const started = this.#now()
+    const mustWait = this.#lacksPolicies(started)
+    const refresh = this.#isDue(started) ? this.#refresh(started) : undefined
+    if (mustWait) {
+      const ms = waitMs(timeout, bindings)
+      if (refresh !== undefined) await atMost(refresh, ms)
+      else if (this.#lastRefresh === undefined) await this.#awaitInitialRefresh(ms)
+    }
+    const leftMs = () => timeLeftMs({ timeout, waitedMs: this.#now() - started })
+    const isBehind = this.#catchUp !== undefined && !(await atMost(this.#catchUp.run(), leftMs()))
+    const waitedMs = this.#now() - started
+    const isStrict = this.#settings.onUnavailable === 'deny'
+    const isUnavailable = isBehind || (isStrict && this.#lacksPolicies(this.#now()))
+    const refused = isUnavailable ? policiesUnavailable() : undefined
+    // A refusal must not carry the policy set hash of an expired policy bundle.
+    const app = refused === undefined ? this.#app() : this.#embedded
+    const reply = await app.fetch(request, { ...bindings, waitedMs, refused })
+    if (refresh !== undefined) bindings.afterAnswer?.(refresh, leftMs())
+    return reply
+  }
+
+  async refresh(): Promise<BundleState> {
+    await this.#catchUp?.run()
+    const started = this.#now()
+    if (this.#isDue(started)) await this.#refresh(started)
+    const isBehind = (await this.#catchUp?.run()) === false
+    return {
+      hasPolicies: !isBehind && !this.#lacksPolicies(this.#now()),
+      sequence: this.#inUse?.accepted.payload.sequence,
+      confirmedAt: this.#confirmedAt,
+    }
+  }
+
+  /** The app for a request that arrives now. */
+  #app(): App {
+    return this.#inUse?.app ?? this.#embedded
+  }
+
+  #isExpired(now: number): boolean {
+    const { expiresAt = Number.POSITIVE_INFINITY } = this.#inUse?.accepted.payload ?? {}
+    return now >= expiresAt
+  }
+
+  /** True if there are no valid policies, or only the embedded ones before the first refresh. */
+  #lacksPolicies(now: number): boolean {
+    if (this.#settings.onUnavailable === 'embedded') return this.#lastRefresh === undefined
+    return this.#inUse === undefined || this.#isExpired(now)
+  }
+
+  #isDue(now: number): boolean {
+    if (this.#lastRefresh === undefined) return this.#mayStartInitial(now)
+    const { at, intervalMs } = this.#lastRefresh
+    // A clock that was set back must not block refreshes.
+    const busyMs = this.#busyUntil - now
+    const isBusy = busyMs > 0 && busyMs <= POLICY_BUNDLE_TIMEOUT_MS
+    return !isBusy && Math.abs(now - at) >= intervalMs
+  }
+
+  /**
+   * Allows a bounded number of concurrent initial refreshes, since one may be killed silently.
+   * Those past their timeout free their slot.
+   */
+  #mayStartInitial(now: number): boolean {
+    this.#initialStarts = this.#initialStarts.filter(
+      (began) => Math.abs(now - began) < POLICY_BUNDLE_TIMEOUT_MS,
+    )
+    return this.#initialStarts.length < MAX_POLICY_BUNDLE_REFRESHES
+  }
+
+  /**
+   * Polls until an initial refresh completes or time is up. Workers cannot await other requests.
+   */
+  async #awaitInitialRefresh(ms: number): Promise<void> {
+    const { signal } = new AbortController()
+    for (
+      let left = ms;
+      left > 0 && this.#lastRefresh === undefined;
+      left -= POLICY_BUNDLE_POLL_MS
+    ) {
+      await wait(Math.min(left, POLICY_BUNDLE_POLL_MS), signal)
+    }
+  }
+
+  /** Fetches the policy bundle and switches to it if it is accepted. Never rejects. */
+  async #refresh(started: number): Promise<void> {
+    this.#busyUntil = started + POLICY_BUNDLE_TIMEOUT_MS
+    if (this.#lastRefresh === undefined) this.#initialStarts.push(started)
+    const where = nameOf(this.#settings.source)
+    const outcome = await this.#outcome(where, (signal) => this.#fetchNewer(signal))
+    const isFine = outcome.kind === 'swapped' || outcome.kind === 'current'
+    const now = this.#now()
+    if (isFine) this.#confirmedAt = now
+    const intervalMs = this.#settings.refreshSeconds * 1000
+    // Measured from the start: Lambda may freeze a refresh until the next invocation.
+    this.#lastRefresh = {
+      at: started,
+      intervalMs: isFine ? intervalMs : Math.min(intervalMs, POLICY_BUNDLE_RETRY_MS),
+    }
+    this.#busyUntil = 0
+    this.#report(outcome, now)
+  }
+
+  /** Switches to the server's policy bundle, after verifying it like one from the store. */
+  async #adopt({ file, sequence }: SharedBundle): Promise<void> {
+    const { deployment, build } = this.#options
+    const outcome = await this.#outcome(
+      `policy bundle ${sequence} of this server`,
+      async (signal) => {
+        const payload = await openBundle(utf8(file), this.#key, signal)
+        const accepted = await adoptPayload(payload, deployment.config)
+        return { accepted, app: build(accepted.deployment), etag: undefined }
+      },
+    )
+    this.#report(outcome, this.#now())
+  }
+
+  async #outcome(
+    where: string,
+    find: (signal: AbortSignal) => Promise<InUse | undefined>,
+  ): Promise<RefreshResult> {
+    try {
+      const found = await withTimeout(
+        new AbortController().signal,
+        POLICY_BUNDLE_TIMEOUT_MS,
+        where,
+        find,
+      )
+      const isSwapped = found !== undefined && this.#swap(found)
+      return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
+    } catch (thrown) {
+      return outcomeOf(asBundleFault(thrown, where), this.#inUse?.accepted)
+    }
+  }
+
+  /** Fetches and checks the policy bundle and builds its app. Undefined if it is already in use. */
+  async #fetchNewer(signal: AbortSignal): Promise<InUse | undefined> {
+    const { deployment, platform, build } = this.#options
+    const { config } = deployment
+    const known = this.#inUse
+    const fetched = await fetchBundle(this.#settings, known?.etag, { config, platform, signal })
+    if (fetched.status === 'unchanged') {
+      // An unchanged policy bundle may have expired since.
+      if (known !== undefined) checkExpiry(known.accepted.payload, this.#now())
+      return undefined
+    }
+    const payload = await openBundle(fetched.file, this.#key, signal)
+    const accepted = await acceptPayload(payload, config, known?.accepted, this.#now())
+    if (accepted === undefined) {
+      // The same payload was uploaded again.
+      if (known !== undefined) known.etag = fetched.etag
+      return undefined
+    }
+    signal.throwIfAborted()
+    await this.#share(accepted, fetched.file)
+    return { accepted, app: build(accepted.deployment), etag: fetched.etag }
+  }
+
+  /**
+   * Tells the server of a policy bundle before it is used here, so that it outlives this process.
+   * Throws `POLICY_BUNDLE_REFUSED` if the server has a newer one.
+   */
+  async #share(accepted: Accepted, file: Uint8Array): Promise<void> {
+    const { hash, payload } = accepted
+    const newest = await this.#options.platform.serverBundles?.newest({
+      sequence: payload.sequence,
+      hash,
+      file: fromUtf8(file),
+    })
+    if (newest !== undefined) isNewer(accepted, { hash: newest.hash, payload: newest })
+  }
+
+  /**
+   * Compares again, synchronously with the swap, as another refresh may have finished meanwhile.
+   */
+  #swap(found: InUse): boolean {
+    if (!isNewer(found.accepted, this.#inUse?.accepted)) return false
+    this.#inUse = found
+    return true
+  }
+
+  #report(outcome: RefreshResult, now: number): void {
+    const { platform, phases, deployment } = this.#options
+    const metrics = platform.metrics === true && deployment.config.metrics !== false
+    // An unchanged policy bundle is logged only for its age metric.
+    if (outcome.kind === 'current' && !metrics) return
+    const phase = phases.join('+')
+    const ageMs = now - this.#confirmedAt
+    platform.log(bundleRecord(outcome, { phase, ageMs, now, metrics }))
+  }
+}
+
+function policiesUnavailable(): AdmissionError {
+  return new AdmissionError(
+    'POLICY_BUNDLE_UNAVAILABLE',
+    'the policies are not available; the log of the function says why',
+  )
+}
+
+/** The raw `?timeout=` that the API server appends. */
+function readTimeout({ url }: RequestLike): string | undefined {
+  const timeout = getQueryParam(url, 'timeout')
+  return typeof timeout === 'string' ? timeout : undefined
+}
+
+/** How long a request may wait for policies: a fraction of its timeout, leaving time to respond. */
+function waitMs(timeout: string | undefined, { remainingMs }: Bindings): number {
+  const asked = parseDuration(timeout ?? '') ?? DEFAULT_TIMEOUT_SECONDS * 1000
+  const remaining = remainingMs?.() ?? asked
+  return Math.max(0, Math.min(POLICY_BUNDLE_WAIT_MS, Math.min(asked, remaining) / 3))
+}
+
+/** Resolves with the work's result, or with undefined when the time is up. */
+async function atMost<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const late = new Promise<undefined>((resolve) => {
+    timer = setTimeout(() => resolve(undefined), ms)
+  })
+  return Promise.race([work, late]).finally(() => clearTimeout(timer))
+}

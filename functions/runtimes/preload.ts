@@ -1,0 +1,76 @@
+import type { Platform } from '#functions/adapters/ports.ts'
+import type { Phases } from '#functions/app.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { pinScopeOf } from '#shared/engine/types.ts'
+import { loadRuntime } from '#shared/policy/prepare.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+
+/** Whether a chunk is wanted, and how to load it. */
+type Chunk = [isWanted: boolean, load: () => Promise<unknown>]
+
+/**
+ * Loads the chunks that the creation of a Pod with good images is likely to need. This only saves
+ * time: whatever is missed here is loaded when it is first needed.
+ */
+export function preload(
+  { config, policies }: Deployment,
+  phases: Phases,
+  platform: Platform,
+): Promise<unknown> {
+  const { events, outcomes, policyBundle } = config
+  const seals = phases.mutate !== undefined || phases.validate !== undefined
+  const verifies = phases.mutate !== undefined || phases['image-review'] !== undefined
+  const sealsByKms = seals && outcomes.key.kind === 'kms'
+  const hasSinks = (events?.sinks.length ?? 0) > 0
+  const callsOut = verifies || sealsByKms || hasSinks || policyBundle !== undefined
+  const chunks: Chunk[] = [
+    [seals, () => import('#shared/engine/existing/controlled.ts')],
+    [config.clusters.some(pinScopeOf) && seals, () => import('#shared/engine/kept-tags.ts')],
+    [sealsByKms, () => loadKms(platform)],
+    [hasSinks || events?.log === true, () => import('#functions/events/emit.ts')],
+    [hasSinks, () => import('#functions/events/sinks.ts')],
+    [policyBundle !== undefined, () => import('#functions/policy-bundle/refresher.ts')],
+    [callsOut, async () => platform.loadNetwork?.()],
+    ...(verifies ? toVerify(config, policies, platform) : []),
+  ]
+  return Promise.all([
+    ...chunks.map(([isWanted, load]) => isWanted && load()),
+    ...policies.map(loadRuntime),
+  ])
+}
+
+function toVerify(
+  { kms, registries }: Config,
+  policies: readonly CompiledPolicy[],
+  platform: Platform,
+): Chunk[] {
+  const attestors = policies
+    .flatMap((policy) => policy.attestors)
+    .map((each) => (each.kind === 'unresolved' ? each.draft : each))
+  const hasKmsKey = attestors.some(
+    (each) => each.kind === 'cosign-key' && 'kms' in each.key && each.key.kms.startsWith('awskms:'),
+  )
+  const hasTrust = attestors.some((each) => each.kind !== 'notary' && each.trust !== undefined)
+  const hasStatement = policies.some((each) => each.attestations.some((one) => 'intoto' in one))
+  return [
+    [true, () => import('#shared/engine/host-calls/answers.ts')],
+    [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
+    [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), () => loadKms(platform)],
+    [hasTrust, () => import('#shared/signature/sigstore/check.ts')],
+    [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
+    [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
+    [
+      attestors.some(({ kind }) => kind === 'notary'),
+      () => import('#shared/signature/notary/image.ts'),
+    ],
+    [
+      registries.credentials.some(({ kind }) => kind === 'amazon'),
+      () => import('#functions/adapters/registry-credentials/amazon.ts'),
+    ],
+  ]
+}
+
+async function loadKms(platform: Platform): Promise<void> {
+  await (await import('#functions/adapters/kms/aws-client.ts')).loadSdkAhead(platform)
+}

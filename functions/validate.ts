@@ -1,0 +1,36 @@
+import { Hono } from 'hono/tiny'
+import { denied, errorDecision } from '#shared/admission/response.ts'
+import { createValidate } from '#shared/engine/validate.ts'
+import type { Services } from './app.ts'
+import { authenticate } from './middleware/authenticate.ts'
+import { concurrency } from './middleware/concurrency.ts'
+import { deadline } from './middleware/deadline.ts'
+import type { Env } from './middleware/http.ts'
+import { log } from './middleware/log.ts'
+import {
+  denyUnchecked,
+  evaluate,
+  reportUnknownPolicies,
+  respondWithReview,
+  review,
+} from './middleware/review.ts'
+
+/** The validating webhook. It allows or denies the final object, using the facts in its seal. */
+export function createValidateApp(services: Services, validate = createValidate(services.isolate)) {
+  const app = new Hono<Env>()
+  app.post(
+    '/v1/:cluster/:token/:scope{ivpol|nivpol}/validate/*',
+    log(services, 'validate'),
+    authenticate(services),
+    deadline(services, 'validateSeconds'),
+    concurrency(services),
+    review(services, 'validate', errorDecision),
+    async (c) => {
+      const { decision, error } = await evaluate(c, validate, denyUnchecked)
+      // The operator relies on every policy that the URL names, so a missing one denies.
+      const checked = reportUnknownPolicies(decision, c.get('unknownPolicies'), denied)
+      return respondWithReview(c, checked, error)
+    },
+  )
+  return app
+}

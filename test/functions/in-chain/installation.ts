@@ -1,0 +1,101 @@
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createApp } from '#functions/app.ts'
+import { createMutateApp } from '#functions/mutate.ts'
+import { createValidateApp } from '#functions/validate.ts'
+import type { Answerer } from '#shared/apiserver/answerer.ts'
+import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
+import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { generateWebhooks } from '#shared/webhook/generate.ts'
+import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
+import { ask } from '#test/fakes/ask.ts'
+import { createWorld, type PushedImage, type World } from '#test/fakes/world.ts'
+import { keyAttestor, POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
+
+/** Both functions, and the webhook configurations that are generated for their policies. */
+export interface Installation {
+  onMissing: 'verify' | 'deny'
+  /** A second policy about Pods, with webhooks of its own. */
+  isSplit: boolean
+  mutating: JsonObject
+  validating: JsonObject
+  answer: Answerer
+}
+
+/** What all generated clusters share. */
+export interface Supply {
+  world: World
+  signed: readonly PushedImage[]
+  unsigned: readonly PushedImage[]
+  installations: readonly Installation[]
+}
+
+export async function createSupply(): Promise<Supply> {
+  const world = await createWorld()
+  const installations = (['verify', 'deny'] as const).flatMap((onMissing) =>
+    [false, true].map((isSplit) => install(world, onMissing, isSplit)),
+  )
+  return {
+    world,
+    installations: await Promise.all(installations),
+    signed: [
+      await world.push('signed', ['release']),
+      await world.push('bundled', ['release'], 'dsse'),
+    ],
+    unsigned: [await world.push('unsigned', []), await world.push('foreign', ['other'])],
+  }
+}
+
+function policyAbout(world: World, resource: string, name: string, more: object = {}): object {
+  const expression = `(images.containers + images.initContainers + images.ephemeralContainers)
+    .all(image, verifyImageSignatures(image, [attestors.release]) > 0)`
+  const spec = {
+    validationActions: ['Deny'],
+    failurePolicy: 'Fail',
+    matchConstraints: { resourceRules: [{ ...POD_RULE, resources: [resource] }] },
+    attestors: [keyAttestor('release', { data: world.keys.release })],
+    validations: [{ expression, message: 'not signed' }],
+  }
+  return policyDocument({ ...spec, ...more }, name)
+}
+
+async function install(
+  world: World,
+  onMissing: Installation['onMissing'],
+  isSplit: boolean,
+): Promise<Installation> {
+  const second = policyAbout(world, 'pods', 'second', {
+    webhookConfiguration: { timeoutSeconds: 20 },
+  })
+  const documents = [
+    policyAbout(world, 'pods', 'pods'),
+    // Beside `pods`, the subresource would turn autogen off.
+    policyAbout(world, 'pods/ephemeralcontainers', 'debug'),
+    ...(isSplit ? [second] : []),
+  ]
+  const deployment = await deploymentOf(documents, {
+    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing },
+    registries: { plainHttp: [world.registry.host] },
+  })
+  const platform = {
+    env: ENV,
+    now: () => world.clock.now,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+  }
+  const apps = {
+    mutate: createApp(deployment, platform, { mutate: createMutateApp }),
+    validate: createApp(deployment, platform, { validate: createValidateApp }),
+  }
+  const answer: Answerer = async (call) => {
+    const headers = { 'content-type': 'application/json' }
+    const init = { method: 'POST', headers, body: stringifyJson(call.review!) }
+    const response = await ask(apps[call.phase], call.url, init, {})
+    return scriptedReply({ http: { status: response.status, body: await response.text() } }, call)
+  }
+  const target = { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` } as const
+  const generated = await generateWebhooks(deployment.policies, { target, onMissing })
+  const { mutating, validating } = JSON.parse(JSON.stringify(generated))
+  return { onMissing, isSplit, mutating, validating, answer }
+}
