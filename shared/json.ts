@@ -28,6 +28,11 @@ export class JsonDouble {
   }
 }
 
+/** True for an object that is not a list. For a `JsonValue`, use `isJsonObject`. */
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
 /** True for a JSON object: not null, not an array, not a JsonDouble. */
 export function isJsonObject(value: JsonValue | undefined): value is { [key: string]: JsonValue } {
   return (

@@ -1,6 +1,6 @@
 import type { Config } from '#functions/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { isRecord } from '#shared/policy/document/shape.ts'
+import { isRecord } from '#shared/json.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import { toEvents } from './events.ts'
 import { toPolicyBundle } from './policy-bundle.ts'

@@ -8,7 +8,7 @@ import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { readAnswers } from '#shared/apiserver/input/answers.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
 import { stringifyJson } from '#shared/json.ts'
-import { isRecord, record, refuse } from './arguments.ts'
+import { isPlainObject, record, refuse } from './arguments.ts'
 import { jsonValue, plainJson } from './json.ts'
 
 export const unanswered: Answerer = async () => ({
@@ -36,16 +36,16 @@ function answererOf(answer: unknown, name: string): Answerer {
 
 function returnedAnswer(value: unknown, name: string): ScriptedAnswer {
   // A whole review is sent as it is, so that the chain checks it as an API server would.
-  if (isRecord(value) && ('response' in value || 'kind' in value))
+  if (isPlainObject(value) && ('response' in value || 'kind' in value))
     return { http: { body: jsonValue(value, name) } }
-  const [answer] = isRecord(value) || typeof value === 'string' ? scriptOf(value, name) : []
+  const [answer] = isPlainObject(value) || typeof value === 'string' ? scriptOf(value, name) : []
   return answer ?? refuse(name, 'an answer or an AdmissionReview', value)
 }
 
 function scriptOf(value: unknown, name: string): ScriptedAnswer[] {
   // Dropped like other undefined members, it would leave an answer that allows.
   for (const each of [value].flat())
-    if (isRecord(each) && 'allowed' in each && each.allowed === undefined)
+    if (isPlainObject(each) && 'allowed' in each && each.allowed === undefined)
       refuse(`${name}.allowed`, 'true or false', undefined)
   const { scripts, faults } = readAnswers(name, stringifyJson({ script: jsonValue(value, name) }))
   if (faults[0] !== undefined) throw new TypeError(`${name}: ${faults[0].message}`)

@@ -41,12 +41,13 @@ function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-export function isRecord(value: unknown): value is Record<string, unknown> {
+/** False for a Map, a Date or a Promise, which a caller can pass but no parser returns. */
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
   return tagOf(value) === 'Object'
 }
 
 export const record: ArgumentReader<Record<string, unknown>> = (value, name) =>
-  isRecord(value) ? value : refuse(name, 'an object', value)
+  isPlainObject(value) ? value : refuse(name, 'an object', value)
 
 export const flag: ArgumentReader<boolean> = (value, name) =>
   typeof value === 'boolean' ? value : refuse(name, 'true or false', value)

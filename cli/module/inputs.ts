@@ -4,7 +4,7 @@ import type { ScanFile } from '#shared/scan/input.ts'
 import {
   abortSignal,
   flag,
-  isRecord,
+  isPlainObject,
   minorVersion,
   type OptionReaders,
   refuse,
@@ -49,9 +49,9 @@ export function emptyTexts(inputs: Record<string, unknown>): InputFault[] {
 
 function fileOf(input: unknown, name: string): ScanFile {
   if (typeof input === 'string') return { name, text: input }
-  if (isRecord(input) && ('kind' in input || 'apiVersion' in input))
+  if (isPlainObject(input) && ('kind' in input || 'apiVersion' in input))
     return { name, text: `${indented(jsonValue(input, name))}\n` }
-  if (!isRecord(input) || !('text' in input))
+  if (!isPlainObject(input) || !('text' in input))
     return refuse(name, 'text, {name, text} or an object with apiVersion and kind', input)
   if (typeof input.text !== 'string') return refuse(`${name}.text`, 'a string', input.text)
   return { name: text(input.name, `${name}.name`), text: input.text }

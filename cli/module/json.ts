@@ -1,7 +1,7 @@
 import { mapScalars } from '#shared/apiserver/display/data.ts'
 import { JsonDouble, type JsonValue, setOwn } from '#shared/json.ts'
 import { MAX_JSON_DEPTH } from '#shared/limits/documents.ts'
-import { isRecord, refuse } from './arguments.ts'
+import { isPlainObject, refuse } from './arguments.ts'
 
 /** A copy of a caller's value. Refuses what `JSON.stringify` would silently empty, such as a Map. */
 export function jsonValue(given: unknown, name: string): JsonValue {
@@ -11,7 +11,7 @@ export function jsonValue(given: unknown, name: string): JsonValue {
     if (hasToJson(value)) return copy(value.toJSON(), path, depth + 1)
     if (Array.isArray(value))
       return Array.from(value, (item, index) => copy(item, `${path}[${index}]`, depth + 1))
-    if (!isRecord(value)) return refuse(path, 'a JSON value', value)
+    if (!isPlainObject(value)) return refuse(path, 'a JSON value', value)
     const object = {}
     for (const [key, member] of Object.entries(value))
       if (member !== undefined) setOwn(object, key, copy(member, `${path}.${key}`, depth + 1))

@@ -1,5 +1,6 @@
 import { fromBase64, fromUtf8 } from '../bytes.ts'
 import { AdmissionError, type Fault } from '../errors.ts'
+import { isRecord } from '../json.ts'
 import type { CredentialsPort, RegistryCredential } from '../ports.ts'
 import {
   compareSpecificity,
@@ -59,7 +60,7 @@ function readConfig(config: Fields, source: string, faults: Fault[]): Credential
   if (auths === undefined && faults.length > 0) return []
   const map = auths === undefined ? config : auths
   const prefix = auths === undefined ? source : `${source}.auths`
-  if (!isObject(map)) {
+  if (!isRecord(map)) {
     faults.push({ path: prefix, message: 'not an object' })
     return []
   }
@@ -77,7 +78,7 @@ function readEntry(key: string, value: unknown, path: string, faults: Fault[]): 
     })
     return []
   }
-  const credential = isObject(value) ? readCredential(value) : 'not an object'
+  const credential = isRecord(value) ? readCredential(value) : 'not an object'
   if (typeof credential !== 'string') return [{ pattern, credential }]
   faults.push({ path, message: credential })
   return []
@@ -137,15 +138,11 @@ function nameOf(key: string): string {
 function parseObject(text: string): Fields | undefined {
   try {
     const value: unknown = JSON.parse(text)
-    return isObject(value) ? value : undefined
+    return isRecord(value) ? value : undefined
   } catch {
     // JSON.parse quotes the text around the error, which may be a secret.
     return undefined
   }
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function isFilled(value: unknown): value is string {

@@ -1,6 +1,6 @@
 import { fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import type { JsonValue } from '../json.ts'
+import { isJsonObject, type JsonValue } from '../json.ts'
 import {
   DOCUMENT_BYTES_PER_VALUE,
   MAX_DOCUMENT_VALUES,
@@ -16,7 +16,7 @@ export interface RegistryObject {
 /** The object in the bytes; throws `REGISTRY_RESPONSE_INVALID` when they are not strict UTF-8, not JSON, too deep, too many values, or no object. */
 export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject {
   const value = parse(bytes, what)
-  if (isObject(value)) return value
+  if (isJsonObject(value)) return value
   throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
 }
 
@@ -24,10 +24,6 @@ export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject
 export function maxValuesOf(bytes: Uint8Array): number {
   const byLength = Math.floor(bytes.length / DOCUMENT_BYTES_PER_VALUE)
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
-}
-
-export function isObject(value: JsonValue | undefined): value is RegistryObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** An own field of an object: `__proto__`, `constructor` and the like are fields here as any other. */

@@ -1,9 +1,9 @@
 import { type Bytes, isDigest, sha256Digest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import type { JsonValue } from '../json.ts'
+import { isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { FetchHeaders } from '../ports.ts'
-import { field, isObject, parseJsonObject, type RegistryObject } from './json-object.ts'
+import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
 import type { Descriptor, Manifest } from './types.ts'
 
 /** The image index of OCI, which referrers and fallback tags use. */
@@ -62,7 +62,7 @@ export function descriptorsOf(index: RegistryObject): readonly Descriptor[] {
 
 /** A descriptor, or undefined when digest, size or media type are not what the specification asks for. */
 function parseDescriptor(value: JsonValue | undefined): Descriptor | undefined {
-  if (!isObject(value)) return undefined
+  if (!isJsonObject(value)) return undefined
   const [mediaType, digest, size, artifactType, annotations] = [
     'mediaType',
     'digest',
@@ -75,7 +75,7 @@ function parseDescriptor(value: JsonValue | undefined): Descriptor | undefined {
   if (typeof size !== 'number' || !Number.isSafeInteger(size) || size < 0) return undefined
   const descriptor: Descriptor = { mediaType, digest, size }
   if (typeof artifactType === 'string') descriptor.artifactType = artifactType
-  if (isObject(annotations)) descriptor.annotations = stringsOf(annotations)
+  if (isJsonObject(annotations)) descriptor.annotations = stringsOf(annotations)
   return descriptor
 }
 

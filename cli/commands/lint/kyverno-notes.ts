@@ -1,4 +1,5 @@
 import type { TextFile } from '#cli/files/read.ts'
+import { isRecord } from '#shared/json.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import {
   objectsOf,
@@ -6,7 +7,7 @@ import {
   readDocuments,
   type SourceObject,
 } from '#shared/policy/document/read.ts'
-import { Faults, formatPath, isRecord, own, type Path } from '#shared/policy/document/shape.ts'
+import { Faults, formatPath, own, type Path } from '#shared/policy/document/shape.ts'
 import type { PolicyFault } from '#shared/policy/types.ts'
 
 /** A field that Kyverno accepts but ignores, with a note on what Countersign does with it. */

@@ -1,9 +1,9 @@
 import type { TextFile } from '#cli/files/read.ts'
-import { type JsonValue, stringifyJson } from '#shared/json.ts'
+import { isRecord, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
-import { Faults, isRecord, own } from '#shared/policy/document/shape.ts'
+import { Faults, own } from '#shared/policy/document/shape.ts'
 
 /**
  * The image policies in these files as the API server would store them: with the CRD's defaults and

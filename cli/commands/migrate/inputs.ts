@@ -3,8 +3,9 @@ import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { TextFile } from '#cli/files/read.ts'
+import { isRecord } from '#shared/json.ts'
 import { objectsOf, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
-import { Faults, isRecord } from '#shared/policy/document/shape.ts'
+import { Faults } from '#shared/policy/document/shape.ts'
 import { type MigrationNote, Origin, stringAt, textOf, valueAt } from './notes.ts'
 
 /** The objects in files, folders and standard input. What cannot be parsed may be a policy, and is told. */

@@ -1,6 +1,6 @@
 import * as z from 'zod'
 import type { AppliedReason } from '#shared/engine/types.ts'
-import { isRecord } from '#shared/policy/document/shape.ts'
+import { isRecord } from '#shared/json.ts'
 import { EVENT_STATUSES, type PolicyEvent } from '#shared/reports/event.ts'
 
 const text = z.string()

@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib'
+import { isRecord } from '#shared/json.ts'
 import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/events.ts'
-import { isRecord } from '#shared/policy/document/shape.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { isEvent } from './event-guard.ts'
 import { type LogFault, LogScanner } from './scanner.ts'

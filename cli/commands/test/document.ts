@@ -7,6 +7,7 @@ import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { filesBelow } from '#cli/files/walk.ts'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { isRecord } from '#shared/json.ts'
 import {
   type FileFault,
   placeOf,
@@ -19,7 +20,6 @@ import {
   Faults,
   flag,
   formatPath,
-  isRecord,
   listOf,
   mapOf,
   nonBlank,

@@ -4,10 +4,9 @@ import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { getOwn, isJsonObject, isRecord, type JsonObject, type JsonValue } from '#shared/json.ts'
 import {
   anything,
-  isRecord,
   listOf,
   mapOf,
   object,

@@ -1,7 +1,8 @@
 // The kinds of value that the sections of the config are made of. Each carries, as metadata, the
 // JSON Schema keywords that zod cannot derive from a refinement, so that editors check the same.
+
 import * as z from 'zod'
-import { isRecord } from '#shared/policy/document/shape.ts'
+import { isRecord } from '#shared/json.ts'
 import { describeValue } from '../schema-errors.ts'
 
 /** A string that matches a pattern. The hint states the fix, here and in editors. */

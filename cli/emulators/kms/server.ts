@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { isRecord } from '#shared/json.ts'
 import { KmsError } from './error.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'
@@ -116,7 +117,7 @@ function parseInput(body: string): KmsRequestBody {
   } catch {
     throw new KmsError('SerializationException', 'the body is not JSON')
   }
-  if (typeof input !== 'object' || input === null || Array.isArray(input)) {
+  if (!isRecord(input)) {
     throw new KmsError('SerializationException', 'the body is not a JSON object')
   }
   // Checked just above; the members are checked where they are used.

@@ -1,4 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
+import { isJsonObject as isObject } from '#shared/json.ts'
 import {
   MAX_TOKEN_BYTES,
   REGISTRY_CALL_TIMEOUT_MS,
@@ -7,12 +8,7 @@ import {
 import type { FetchPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createGuardedFetch, type GuardedRequest } from '#shared/registry/fetch.ts'
-import {
-  field,
-  isObject,
-  parseJsonObject,
-  type RegistryObject,
-} from '#shared/registry/json-object.ts'
+import { field, parseJsonObject, type RegistryObject } from '#shared/registry/json-object.ts'
 
 /** POSTs to a cloud provider's endpoint and returns the JSON object of a 200 response. */
 export type CloudCall = (

@@ -1,5 +1,6 @@
+import { isRecord as isObject } from '#shared/json.ts'
 import type { LabelSelector, MatchConstraints, ResourceRule } from '#shared/policy/types.ts'
-import { among, isObject, type ShapeGuard } from './guards.ts'
+import { among, type ShapeGuard } from './guards.ts'
 
 /** One guard per field, so that adding a field to `T` without a guard is a type error. */
 type Members<T> = Readonly<Record<keyof T, ShapeGuard>>

@@ -6,8 +6,3 @@ export const among =
   (...words: readonly string[]): ShapeGuard =>
   (value) =>
     typeof value === 'string' && words.includes(value)
-
-/** True for an object that is not null or an array. */
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}

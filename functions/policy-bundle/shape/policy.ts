@@ -1,6 +1,7 @@
+import { isRecord as isObject } from '#shared/json.ts'
 import type { CompiledPolicy, PolicyAttestor } from '#shared/policy/types.ts'
 import { isConstraints } from './constraints.ts'
-import { among, isObject, type ShapeGuard } from './guards.ts'
+import { among, type ShapeGuard } from './guards.ts'
 
 const isText: ShapeGuard = (value) => typeof value === 'string' && value !== ''
 const isFlag: ShapeGuard = (value) => typeof value === 'boolean'

@@ -1,4 +1,5 @@
-import { isPresent, isRecord, own } from '../document/shape.ts'
+import { isRecord } from '../../json.ts'
+import { isPresent, own } from '../document/shape.ts'
 import type { AutogenConfig } from '../types.ts'
 import { type AutogenTarget, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'

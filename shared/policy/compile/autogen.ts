@@ -2,8 +2,9 @@ import type { GroupVersionKind } from '../../admission/types.ts'
 import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import { rewritePrefix } from '../../cel/compile/rewrite.ts'
+import { isRecord } from '../../json.ts'
 import { expressionsOf } from '../document/expressions.ts'
-import { isRecord, own, type Path } from '../document/shape.ts'
+import { own, type Path } from '../document/shape.ts'
 import type { AutogenConfig } from '../types.ts'
 
 /** A Pod controller kind with its resource name. */

@@ -6,13 +6,14 @@ import { parse } from '../../cel/compile/parse/parse.ts'
 import { planWith } from '../../cel/run/plan/planner.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, Issue, TypeName } from '../../cel/types.ts'
+import { isRecord } from '../../json.ts'
 import { Dependencies } from '../analysis/dependencies.ts'
 import {
   type ExpressionRole,
   expressionsOf,
   type SourceExpression,
 } from '../document/expressions.ts'
-import { type Faults, formatPath, isRecord, own, type Path } from '../document/shape.ts'
+import { type Faults, formatPath, own, type Path } from '../document/shape.ts'
 import { NAMESPACE_NEED, planOptions, runtimeFor } from '../prepare.ts'
 import type { PolicyFault } from '../types.ts'
 import {

@@ -1,4 +1,5 @@
-import { isRecord, own, type Path } from './shape.ts'
+import { isRecord } from '../../json.ts'
+import { own, type Path } from './shape.ts'
 
 /** A CEL expression that supplies a string field of an attestor, such as its key. */
 export interface AttestorSource {

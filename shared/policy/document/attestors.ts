@@ -1,10 +1,10 @@
+import { isRecord } from '../../json.ts'
 import type { HashAlgorithm } from '../../signature/types.ts'
 import {
   expression,
   type Faults,
   flag,
   isPresent,
-  isRecord,
   isSet,
   listOf,
   listRule,

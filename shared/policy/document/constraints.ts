@@ -1,8 +1,8 @@
+import { isRecord } from '../../json.ts'
 import { named } from './metadata.ts'
 import { isLabelValue, isQualifiedName } from './names.ts'
 import {
   defaulted,
-  isRecord,
   isSet,
   listOf,
   listRule,

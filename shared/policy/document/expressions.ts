@@ -1,5 +1,6 @@
+import { isRecord } from '../../json.ts'
 import { attestorSources } from './attestor-expressions.ts'
-import { isRecord, own, type Path } from './shape.ts'
+import { own, type Path } from './shape.ts'
 
 /** What an expression is for: decides its environment and the types it may have. */
 export type ExpressionRole =

@@ -1,4 +1,5 @@
-import { isRecord, own } from './shape.ts'
+import { isRecord } from '../../json.ts'
+import { own } from './shape.ts'
 
 /** The system whose kind of policy this is, if `countersign migrate` reads that kind. */
 export function migratableKind(

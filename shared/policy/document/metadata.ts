@@ -1,9 +1,9 @@
+import { isRecord } from '../../json.ts'
 import { isNamespace, isSubdomain } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
   anything,
   defaulted,
-  isRecord,
   mapOf,
   nonBlank,
   type ObjectOf,

@@ -1,6 +1,6 @@
 import type { Document } from 'yaml'
 import { utf8 } from '../../bytes.ts'
-import { JsonDouble, type JsonValue } from '../../json.ts'
+import { isRecord, JsonDouble, type JsonValue } from '../../json.ts'
 import { MAX_POLICY_BYTES, MAX_POLICY_VALUES } from '../../limits/documents.ts'
 import { MAX_LISTED_FAULTS } from '../../limits/review.ts'
 import { withLineFeeds } from '../../yaml/line-ends.ts'
@@ -10,7 +10,7 @@ import { parseNodes, problemsOf, readNodes } from '../../yaml/reader.ts'
 import { TAB_INDENTATION } from '../../yaml/survey.ts'
 import { indentingTabs } from '../../yaml/tabs.ts'
 import { NO_PLACE, type Place, Source } from './places.ts'
-import { type DocumentFault, type Faults, isRecord, own, type Path } from './shape.ts'
+import { type DocumentFault, type Faults, own, type Path } from './shape.ts'
 
 /** One YAML or JSON document as plain data, with source positions. */
 export interface SourceDocument<Value = unknown> {

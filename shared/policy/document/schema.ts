@@ -1,3 +1,4 @@
+import { isRecord } from '../../json.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { compileGlob } from '../glob.ts'
 import type { PolicyKind, ValidationAction } from '../types.ts'
@@ -15,7 +16,6 @@ import {
   type Faults,
   flag,
   integer,
-  isRecord,
   isSet,
   listOf,
   nonBlank,

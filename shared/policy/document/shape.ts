@@ -1,4 +1,5 @@
 import { didYouMean } from '../../edit-distance.ts'
+import { isRecord } from '../../json.ts'
 import { MAX_FAULTS } from '../../limits/review.ts'
 import type { PolicyFault } from '../types.ts'
 
@@ -256,11 +257,6 @@ export function oneKind(...kinds: readonly string[]): Rule {
     if (given.length === 0) faults.add(path, `Required value: one of ${all} must be set`)
     if (given.length > 1) faults.add(path, `Invalid value: only one of ${all} may be set`)
   }
-}
-
-/** True for an object that is not a list. */
-export function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** An own property, never one of a prototype. */

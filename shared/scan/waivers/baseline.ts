@@ -1,11 +1,10 @@
 import type { InputFault } from '../../apiserver/source.ts'
 import { AdmissionError } from '../../errors.ts'
-import { parseJson } from '../../json.ts'
+import { isRecord, parseJson } from '../../json.ts'
 import {
   defaulted,
   Faults,
   formatPath,
-  isRecord,
   listOf,
   mapOf,
   object,

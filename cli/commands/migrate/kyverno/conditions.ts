@@ -1,4 +1,4 @@
-import { isRecord } from '#shared/policy/document/shape.ts'
+import { isRecord } from '#shared/json.ts'
 import { and, not, or, quoted } from '../expression.ts'
 import { type Origin, stringAt, textOf, valueAt } from '../notes.ts'
 import type { SourceVersion } from '../versions.ts'

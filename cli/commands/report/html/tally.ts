@@ -1,6 +1,6 @@
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
+import { isRecord } from '#shared/json.ts'
 import { MAX_TALLIED_NAMES, REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
-import { isRecord } from '#shared/policy/document/shape.ts'
 import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
 import { type FoldOptions, isWanted, resourceName } from '../fold.ts'
 import { reasonsAbout } from '../reasons.ts'
