@@ -19,7 +19,6 @@ export type ErrorCode =
   | 'CEL_CHECK'
   | 'CEL_PROGRAM'
   | 'CEL_EVALUATION'
-  | 'CEL_COST_EXCEEDED'
   // images and registries
   | 'IMAGE_REFERENCE_INVALID'
   | 'IMAGE_LIST_INVALID'

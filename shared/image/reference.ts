@@ -54,12 +54,6 @@ export function isReference(text: string): boolean {
   }
 }
 
-/** `registry/repository[:tag][@digest]`; parsing it gives the same parts. */
-export function formatReference(reference: Omit<ImageReference, 'text'>): string {
-  const { registry, repository, tag, digest } = reference
-  return `${registry}/${repository}${tagSuffix(tag)}${digestSuffix(digest)}`
-}
-
 /**
  * The reference as its author wrote it with `@sha256:…` behind it; the text itself when it ends in that digest already. Throws
  * `IMAGE_REFERENCE_INVALID` when it is not a reference or has another digest.
@@ -104,14 +98,6 @@ function splitRegistry(text: string, base: string): { registry: string; reposito
   const registry = hasRegistry && first !== DOCKER_HUB_ALIAS ? first : DOCKER_HUB
   const isLibrary = registry === DOCKER_HUB && !repository.includes('/')
   return { registry, repository: isLibrary ? `library/${repository}` : repository }
-}
-
-function tagSuffix(tag: string | undefined): string {
-  return tag === undefined ? '' : `:${tag}`
-}
-
-function digestSuffix(digest: string | undefined): string {
-  return digest === undefined ? '' : `@${digest}`
 }
 
 function invalid(text: string, problem: string): AdmissionError {

@@ -124,10 +124,6 @@ export const MAX_NOTARY_JSON_DEPTH = 16
 /** Values in one JSON document of a JWS envelope. */
 export const MAX_NOTARY_JSON_VALUES = 1000
 
-/** Identities of one trust policy, and the characters of one. */
-export const MAX_TRUSTED_IDENTITIES = 100
-export const MAX_IDENTITY_CHARS = 2 * KIB
-
 /** Notary Project signatures tried for one image, Kyverno's own `MaxSignatureAttempts`. */
 export const MAX_NOTARY_ATTEMPTS = 10
 

@@ -1,5 +1,5 @@
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import {
   COSIGN_2,

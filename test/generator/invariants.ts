@@ -1,4 +1,5 @@
-import { compile, formatIssues, parseOnly } from '#shared/cel/compile/compile.ts'
+import { parseOnly } from '#test/fakes/cel/parse.ts'
+import { compile, formatIssues } from '#shared/cel/compile/compile.ts'
 import type { Environment } from '#shared/cel/compile/environment.ts'
 import { DYN, isDyn, isOptional, type Type } from '#shared/cel/compile/type.ts'
 import { toTagged } from '#shared/cel/library/tagged.ts'

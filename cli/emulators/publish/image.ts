@@ -3,7 +3,6 @@ import { OCI_CONFIG } from '#cli/signing/push.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import {
   describe,
-  OCI_INDEX,
   OCI_MANIFEST,
   type PushTarget,
   pushBlob,
@@ -39,23 +38,6 @@ export async function pushImage(target: PushTarget, contents: ImageContents): Pr
     layers: [await pushBlob(target, gzipSync(tar), OCI_LAYER)],
   }
   return pushManifest(target, manifest, contents.tag === undefined ? {} : { tag: contents.tag })
-}
-
-/** Pushes a multi-arch index and its two platform images. */
-export async function pushMultiArchImage(
-  target: PushTarget,
-  contents: Omit<ImageContents, 'architecture'>,
-): Promise<{ index: Descriptor; platforms: Record<'amd64' | 'arm64', Descriptor> }> {
-  const { tag, ...untagged } = contents
-  const amd64 = await pushImage(target, { ...untagged, architecture: 'amd64' })
-  const arm64 = await pushImage(target, { ...untagged, architecture: 'arm64' })
-  const manifests = Object.entries({ amd64, arm64 }).map(([architecture, descriptor]) => ({
-    ...descriptor,
-    platform: { architecture, os: 'linux' },
-  }))
-  const body = { schemaVersion: 2, mediaType: OCI_INDEX, manifests }
-  const index = await pushManifest(target, body, tag === undefined ? {} : { tag })
-  return { index, platforms: { amd64, arm64 } }
 }
 
 /** A tar archive (ustar) with one executable file. */

@@ -7,7 +7,7 @@ import { validate } from './check/validators.ts'
 import type { Environment } from './environment.ts'
 import { issueAt, sortIssues } from './issues.ts'
 import { tokenize } from './parse/lexer.ts'
-import { type ParseResult, parse } from './parse/parse.ts'
+import { parse } from './parse/parse.ts'
 import { printDeclaredType, printType, type Type } from './type.ts'
 
 export { formatIssues } from './issues.ts'
@@ -65,11 +65,6 @@ function validated(
     if (!(thrown instanceof TypeLimit)) throw thrown
     return [{ offset: places.of(checked.ast), message: thrown.message }]
   }
-}
-
-/** Parses an expression: macros are expanded, names are as written. */
-export function parseOnly(source: string, environment: Environment): ParseResult {
-  return parse(source, environment.macros)
 }
 
 /**

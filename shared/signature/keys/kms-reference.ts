@@ -99,12 +99,6 @@ function parseAwsReference(text: string, rest: string): KmsReference {
   }
 }
 
-/** The text `parseKmsReference` reads back into the same parts. */
-export function formatKmsReference(reference: KmsReference | VaultReference): string {
-  if ('vaultKey' in reference) return `hashivault://${reference.vaultKey}`
-  return `awskms://${reference.endpoint ?? ''}/${reference.keyId}`
-}
-
 /**
  * The key to ask for: the reference with the operator's settings filled in. Throws `KMS_REFERENCE_INVALID` when no
  * region is known, the endpoint is not on the operator's list, or no Vault is configured: a signed request, or a token, to a host the

@@ -1,6 +1,6 @@
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { describe, expect, test } from 'vitest'
 import { chainsOf } from '#shared/cel/chains.ts'
-import { parseOnly } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { rewritePrefix } from '#shared/cel/compile/rewrite.ts'
 

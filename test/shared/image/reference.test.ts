@@ -1,13 +1,21 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
-import {
-  apiHost,
-  formatReference,
-  isReference,
-  parseReference,
-  withDigest,
-} from '#shared/image/reference.ts'
+import { apiHost, isReference, parseReference, withDigest } from '#shared/image/reference.ts'
+
+/** `registry/repository[:tag][@digest]`; parsing it gives the same parts. */
+function formatReference(reference: Omit<ReturnType<typeof parseReference>, 'text'>): string {
+  const { registry, repository, tag, digest } = reference
+  return `${registry}/${repository}${tagSuffix(tag)}${digestSuffix(digest)}`
+}
+
+function tagSuffix(tag: string | undefined): string {
+  return tag === undefined ? '' : `:${tag}`
+}
+
+function digestSuffix(digest: string | undefined): string {
+  return digest === undefined ? '' : `@${digest}`
+}
 
 const D = `sha256:${'a'.repeat(64)}`
 

@@ -1,5 +1,6 @@
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { describe, expect, test } from 'vitest'
-import { pushImage, pushMultiArchImage } from '#cli/emulators/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import {
   OCI_INDEX,
   OCI_MANIFEST,

@@ -1,3 +1,4 @@
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import {
   bundleReferrer,
@@ -6,7 +7,6 @@ import {
   type SignedImage,
   tagLayer,
 } from '#cli/emulators/publish/formats.ts'
-import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushSignatureTag, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
 import { localSigner } from '#cli/emulators/publish/signer.ts'

@@ -198,18 +198,6 @@ export const KYVERNO_PORTS: Readonly<Record<KyvernoPort, readonly FunctionDeclar
   time: [portFn('time', 'time.now', overload('time_now', [], 'timestamp'))],
 }
 
-/**
- * The receiver variables, such as `http` in `http.Get(…)`. `KYVERNO_CONTEXT_VALUES` has their
- * values.
- */
-export const KYVERNO_CONTEXTS: Readonly<Record<string, TypeName>> = {
-  resource: KYVERNO.resource,
-  globalContext: KYVERNO.globalContext,
-  http: KYVERNO.http,
-  json: KYVERNO.json,
-  yaml: KYVERNO.yaml,
-}
-
 /** The object types that these functions return. */
 export const KYVERNO_TYPES: ObjectTypes = {
   [KYVERNO.serviceAccount]: { Name: 'string', Namespace: 'string' },

@@ -1,5 +1,5 @@
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { describe, expect, test } from 'vitest'
-import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import { OCI_INDEX, pushManifest } from '#cli/emulators/publish/push.ts'
 import { countersign } from '#test/cli/harness.ts'
 import {

@@ -1,6 +1,7 @@
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
-import { pushImage, pushMultiArchImage } from '#cli/emulators/publish/image.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import {
   OCI_INDEX,
   type PushTarget,

@@ -1,20 +1,26 @@
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
-import {
-  KYVERNO_CONTEXTS,
-  KYVERNO_FUNCTIONS,
-  KYVERNO_PORTS,
-  KYVERNO_TYPES,
-  NAMESPACED_RESOURCE_FUNCTIONS,
-} from '#shared/cel/compile/declare/kyverno.ts'
+import { KYVERNO_FUNCTIONS, KYVERNO_PORTS, KYVERNO_TYPES, NAMESPACED_RESOURCE_FUNCTIONS } from '#shared/cel/compile/declare/kyverno.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
-import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
+import { KYVERNO_CONTEXT_VALUES, KYVERNO } from '#shared/cel/library/kyverno-context.ts'
 import { kyvernoHostFunctions } from '#shared/cel/library/kyverno-host.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { kyvernoLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
-import type { Host, HostCall } from '#shared/cel/types.ts'
+import { type Host, type HostCall, type TypeName } from '#shared/cel/types.ts'
+
+/**
+ * The receiver variables, such as `http` in `http.Get(…)`. `KYVERNO_CONTEXT_VALUES` has their
+ * values.
+ */
+const KYVERNO_CONTEXTS: Readonly<Record<string, TypeName>> = {
+  resource: KYVERNO.resource,
+  globalContext: KYVERNO.globalContext,
+  http: KYVERNO.http,
+  json: KYVERNO.json,
+  yaml: KYVERNO.yaml,
+}
 
 const declare = [...KYVERNO_FUNCTIONS, ...Object.values(KYVERNO_PORTS).flat()]
 const environment = createEnvironment({

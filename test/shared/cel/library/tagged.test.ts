@@ -1,8 +1,9 @@
+import { sameTagged } from '#test/fakes/cel/same-tagged.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
-import { fromTagged, sameTagged, type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
+import { fromTagged, type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 

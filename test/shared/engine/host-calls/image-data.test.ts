@@ -1,5 +1,5 @@
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { pushMultiArchImage } from '#cli/emulators/publish/image.ts'
 import { type PushTarget, pushBlob, pushManifest } from '#cli/emulators/publish/push.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { MAX_SETTLE_ROUNDS } from '#shared/limits/cel.ts'

@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
-import {
-  checkKmsSettings,
-  formatKmsReference,
-  parseKmsReference,
-  resolveKeyReference,
-  resolveKmsKey,
-} from '#shared/signature/keys/kms-reference.ts'
+import { checkKmsSettings, parseKmsReference, resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+
+/** The text `parseKmsReference` reads back into the same parts. */
+function formatKmsReference(reference: ReturnType<typeof parseKmsReference>): string {
+  if ('vaultKey' in reference) return `hashivault://${reference.vaultKey}`
+  return `awskms://${reference.endpoint ?? ''}/${reference.keyId}`
+}
 
 const UUID = '1234abcd-12ab-34cd-56ef-1234567890ab'
 const MRK = `mrk-${'0123456789abcdef'.repeat(2)}`

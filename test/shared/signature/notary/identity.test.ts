@@ -1,6 +1,7 @@
+import { parseIdentities } from './identities.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { isTrustedIdentity, parseIdentities } from '#shared/signature/notary/identity.ts'
+import { isTrustedIdentity } from '#shared/signature/notary/identity.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { type Attributes, mint } from '#test/fakes/pki.ts'
 

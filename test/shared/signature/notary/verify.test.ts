@@ -1,7 +1,7 @@
+import { parseIdentities } from './identities.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
-import { parseIdentities } from '#shared/signature/notary/identity.ts'
 import type { NotaryPolicy, NotaryVerification } from '#shared/signature/notary/types.ts'
 import { verifyNotary } from '#shared/signature/notary/verify.ts'
 import type { RevocationStatus } from '#shared/signature/revocation/types.ts'

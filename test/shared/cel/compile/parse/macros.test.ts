@@ -1,5 +1,6 @@
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { describe, expect, test } from 'vitest'
-import { compile, parseOnly } from '#shared/cel/compile/compile.ts'
+import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { short } from '#test/shared/cel/short.ts'
 
