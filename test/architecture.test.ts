@@ -20,8 +20,8 @@ const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
 /** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is loaded by a function only when a policy parses YAML. */
 const SHARED_PACKAGES = ['@noble/hashes', 'diff', 'p-limit', 'yaml']
 
-/** Other implementations of CEL and RE2, there to be asked and to be measured beside ours. */
-const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js']
+/** Other implementations of CEL, RE2 and X.509, there to be asked and to be measured beside ours. */
+const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js', 'pkijs', 'asn1js']
 
 /** Where the playground's scripts start. The command line bundles them by their paths. */
 const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `cli/pages/playground/${name}.ts`)

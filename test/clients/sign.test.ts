@@ -1,8 +1,8 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { policyText } from '#cli/commands/init/files.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   cosign,

@@ -1,6 +1,6 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import {
   COSIGN_2,
   COSIGN_2_BUNDLES,

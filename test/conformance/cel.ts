@@ -1,11 +1,11 @@
-import { sameTagged } from '#test/fakes/cel/same-tagged.ts'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { toCelRequest } from '#cli/commands/cel/request.ts'
 import { type CelRecord, CelSession } from '#cli/commands/cel/session.ts'
-import { type TaggedValue } from '#shared/cel/library/tagged.ts'
+import type { TaggedValue } from '#shared/cel/library/tagged.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { KUBERNETES_DEVIATIONS, SPEC_DEVIATIONS } from '#test/conformance/cel-deviations.ts'
+import { sameTagged } from '#test/fakes/cel/same-tagged.ts'
 
 /** The totals of a suite. A recorded deviation that passes counts as failed. */
 export interface SuiteResult {

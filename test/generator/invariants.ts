@@ -1,4 +1,3 @@
-import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { compile, formatIssues } from '#shared/cel/compile/compile.ts'
 import type { Environment } from '#shared/cel/compile/environment.ts'
 import { DYN, isDyn, isOptional, type Type } from '#shared/cel/compile/type.ts'
@@ -15,6 +14,7 @@ import type {
   RegexEngine,
 } from '#shared/cel/types.ts'
 import { type CelValue, isList, isMap, mapEntries, Optional, typeName } from '#shared/cel/values.ts'
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { print } from '#test/fakes/cel/print.ts'
 import { sameTree } from '#test/fakes/cel/unexpand.ts'
 

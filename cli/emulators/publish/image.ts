@@ -1,13 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { OCI_CONFIG } from '#cli/signing/push.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
-import {
-  describe,
-  OCI_MANIFEST,
-  type PushTarget,
-  pushBlob,
-  pushManifest,
-} from './push.ts'
+import { describe, OCI_MANIFEST, type PushTarget, pushBlob, pushManifest } from './push.ts'
 
 const OCI_LAYER = 'application/vnd.oci.image.layer.v1.tar+gzip'
 

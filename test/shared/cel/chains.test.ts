@@ -1,8 +1,8 @@
-import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { describe, expect, test } from 'vitest'
 import { chainsOf } from '#shared/cel/chains.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { rewritePrefix } from '#shared/cel/compile/rewrite.ts'
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 
 const environment = createEnvironment({ profile: 'spec', variables: {} })
 

@@ -1,4 +1,3 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import {
@@ -13,6 +12,7 @@ import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '#shared/limits/signature.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { app, client, codeOf, never, paths, reference, start, target } from './setup.ts'
 
 const sbom = {

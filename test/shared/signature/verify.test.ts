@@ -1,4 +1,3 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import {
   bundleReferrer,
@@ -19,6 +18,7 @@ import type { RegistrySession } from '#shared/registry/types.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import type { CosignKeyAttestor, HashAlgorithm, Verification } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import {
   attestorOf,
   detailsOf,

@@ -1,7 +1,7 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { describe, expect, test } from 'vitest'
 import { OCI_INDEX, pushManifest } from '#cli/emulators/publish/push.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import {
   folder,
   manifestsPut,

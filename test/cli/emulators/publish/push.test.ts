@@ -1,4 +1,3 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -10,6 +9,7 @@ import {
   pushReferrer,
 } from '#cli/emulators/publish/push.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 
 const running: LocalRegistry[] = []
 afterEach(async () => {

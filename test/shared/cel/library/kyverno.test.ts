@@ -1,14 +1,19 @@
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
-import { KYVERNO_FUNCTIONS, KYVERNO_PORTS, KYVERNO_TYPES, NAMESPACED_RESOURCE_FUNCTIONS } from '#shared/cel/compile/declare/kyverno.ts'
+import {
+  KYVERNO_FUNCTIONS,
+  KYVERNO_PORTS,
+  KYVERNO_TYPES,
+  NAMESPACED_RESOURCE_FUNCTIONS,
+} from '#shared/cel/compile/declare/kyverno.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
-import { KYVERNO_CONTEXT_VALUES, KYVERNO } from '#shared/cel/library/kyverno-context.ts'
+import { KYVERNO, KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
 import { kyvernoHostFunctions } from '#shared/cel/library/kyverno-host.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { kyvernoLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
-import { type Host, type HostCall, type TypeName } from '#shared/cel/types.ts'
+import type { Host, HostCall, TypeName } from '#shared/cel/types.ts'
 
 /**
  * The receiver variables, such as `http` in `http.Get(…)`. `KYVERNO_CONTEXT_VALUES` has their

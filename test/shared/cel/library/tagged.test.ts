@@ -1,4 +1,3 @@
-import { sameTagged } from '#test/fakes/cel/same-tagged.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
@@ -6,6 +5,7 @@ import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { fromTagged, type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
+import { sameTagged } from '#test/fakes/cel/same-tagged.ts'
 
 const environment = createEnvironment({ profile: 'kubernetes', variables: {}, patchTypes: true })
 

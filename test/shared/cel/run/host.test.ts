@@ -1,4 +1,3 @@
-import { hostFunction } from '#test/fakes/cel/host-function.ts'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { fn, overload } from '#shared/cel/compile/declare/declaration.ts'
@@ -10,6 +9,7 @@ import { plan } from '#shared/cel/run/plan/profile.ts'
 import { toJson } from '#shared/cel/run/to-json.ts'
 import type { Host, HostAnswer, HostCall } from '#shared/cel/types.ts'
 import { CelError, Opaque, Uint } from '#shared/cel/values.ts'
+import { hostFunction } from '#test/fakes/cel/host-function.ts'
 import { run, show } from '../run.ts'
 
 const environment = createEnvironment({

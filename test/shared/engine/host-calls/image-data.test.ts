@@ -1,8 +1,8 @@
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type PushTarget, pushBlob, pushManifest } from '#cli/emulators/publish/push.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { MAX_SETTLE_ROUNDS } from '#shared/limits/cel.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import {
   admit,
   callFor,

@@ -1,7 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
-import { checkKmsSettings, parseKmsReference, resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import {
+  checkKmsSettings,
+  parseKmsReference,
+  resolveKeyReference,
+  resolveKmsKey,
+} from '#shared/signature/keys/kms-reference.ts'
 
 /** The text `parseKmsReference` reads back into the same parts. */
 function formatKmsReference(reference: ReturnType<typeof parseKmsReference>): string {

@@ -1,9 +1,9 @@
-import { parseIdentities } from './identities.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isTrustedIdentity } from '#shared/signature/notary/identity.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { type Attributes, mint } from '#test/fakes/pki.ts'
+import { parseIdentities } from './identities.ts'
 
 const subjectOf = (subject: Attributes) => parseCertificate(mint({ subject }).der).subject
 const BASE: Attributes = [

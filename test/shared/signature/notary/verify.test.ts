@@ -1,4 +1,3 @@
-import { parseIdentities } from './identities.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
@@ -18,6 +17,7 @@ import {
   NOTARY_NAME,
 } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa } from '#test/fakes/tsa.ts'
+import { parseIdentities } from './identities.ts'
 
 const NOW = Date.parse('2026-06-01T00:00:00Z')
 const AFTER = Date.parse('2030-01-01T00:00:00Z')

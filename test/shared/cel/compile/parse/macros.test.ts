@@ -1,7 +1,7 @@
-import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { short } from '#test/shared/cel/short.ts'
 
 const spec = createEnvironment({ profile: 'spec', variables: { a: 'dyn', b: 'dyn' } })

@@ -1,9 +1,9 @@
-import { parseOnly } from '#test/fakes/cel/parse.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { childrenOf } from '#shared/cel/tree.ts'
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { short } from '#test/shared/cel/short.ts'
 
 const environment = createEnvironment({ profile: 'spec', variables: {} })

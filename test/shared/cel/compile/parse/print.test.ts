@@ -1,8 +1,8 @@
-import { parseOnly } from '#test/fakes/cel/parse.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
+import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { print } from '#test/fakes/cel/print.ts'
 import { short } from '#test/shared/cel/short.ts'
 
