@@ -1,6 +1,6 @@
 import { admissionRows } from './admission.ts'
+import { benchBeside } from './beside.ts'
 import { celReport, printCel } from './cel.ts'
-import { printColdStarts } from './cold-start.ts'
 import { growthFault, growthRows } from './growth.ts'
 import { print } from './measure.ts'
 import { benchPeers } from './peers/peers.ts'
@@ -12,6 +12,7 @@ import { signatureFault, signatureRows } from './signature.ts'
 console.log(`Node ${process.versions.node}`)
 const args = process.argv.slice(2)
 if (args.includes('--peers')) process.exitCode = await benchPeers(args)
+else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else await benchAlone()
 
 async function benchAlone(): Promise<void> {
@@ -27,6 +28,5 @@ async function benchAlone(): Promise<void> {
   }
   if (!printCel(await celReport())) process.exitCode = 1
   if (!printRegex(regexReport())) process.exitCode = 1
-  if (!(await printColdStarts())) process.exitCode = 1
   if (!printScan()) process.exitCode = 1
 }

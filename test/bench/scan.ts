@@ -83,6 +83,24 @@ function usagesOf(loads: readonly ScanLoad[]): Map<ScanLoad, Usage> {
   }
 }
 
+/** Seconds of CPU that each of these commands takes for the large scan: medians of alternating runs. */
+export function measureLargeScan(programs: readonly string[]): number[] {
+  const root = mkdtempSync(join(tmpdir(), 'countersign-bench-'))
+  try {
+    const load = {
+      manifests: fleetManifests(TARGET.manifests),
+      policies: fleetPolicies(TARGET.policies),
+    }
+    const folder = written({ name: '', ...load }, root)
+    const rounds = Array.from({ length: ROUNDS }, () =>
+      programs.map((each) => scanIn(folder, each).cpu),
+    )
+    return programs.map((_, index) => median(rounds.map((round) => round[index] ?? 0)))
+  } finally {
+    rmSync(root, { recursive: true })
+  }
+}
+
 function written({ manifests, policies }: ScanLoad, folder: string): string {
   mkdirSync(join(folder, 'apps'), { recursive: true })
   writeFileSync(join(folder, 'policies.yaml'), yamlOf(...policies))
@@ -91,16 +109,8 @@ function written({ manifests, policies }: ScanLoad, folder: string): string {
   return folder
 }
 
-function scanIn(cwd: string): Usage {
-  const args = [
-    '--import',
-    REPORT_USAGE,
-    resolve('dist/cli/countersign.mjs'),
-    'scan',
-    'apps',
-    '-p',
-    'policies.yaml',
-  ]
+function scanIn(cwd: string, program = resolve('dist/cli/countersign.mjs')): Usage {
+  const args = ['--import', REPORT_USAGE, program, 'scan', 'apps', '-p', 'policies.yaml']
   const started = performance.now()
   const { status, stderr, output } = spawnSync(process.execPath, args, {
     cwd,

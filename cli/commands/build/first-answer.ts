@@ -65,7 +65,7 @@ function admission(result: HttpResult | undefined): Review {
   throw new TypeError(`the reference Pod was not admitted: ${result?.body}`)
 }
 
-function patchOf(result: HttpResult | undefined): JsonPatchOperation[] {
+export function patchOf(result: HttpResult | undefined): JsonPatchOperation[] {
   const patch = admission(result).response?.patch
   if (patch === undefined) throw new TypeError('the reference Pod was not pinned')
   return JSON.parse(Buffer.from(patch, 'base64').toString())

@@ -20,6 +20,8 @@ import { REVIEWED_POLICY, reviewPolicy } from '../demo/review-policy.ts'
  * key, and a Pod of three signed images by tag. Nothing in it names a host but the local registry.
  */
 export interface Reference {
+  /** The config document and the policy files that the deployment is made of. */
+  project: { config: object; files: { name: string; text: string }[] }
   deployment: Deployment
   env: Readonly<Record<string, string>>
   pod: JsonObject
@@ -56,8 +58,11 @@ export async function createReference(registry: LocalRegistry): Promise<Referenc
   })
   const namespace = 'shop'
   const request = podRequest({ images, annotations: {}, namespace }, randomUUID())
+  const project = await describeProject(pem, registry.host, token)
+  const { policies } = await loadPolicies(project.files, {})
   return {
-    deployment: await deploymentOf(pem, registry.host, token),
+    project,
+    deployment: await createDeployment(parseConfig(project.config), policies),
     env: { SEAL: randomBytes(32).toString('base64') },
     pod: {
       apiVersion: 'v1',
@@ -80,20 +85,23 @@ export async function createReference(registry: LocalRegistry): Promise<Referenc
   }
 }
 
-async function deploymentOf(pem: string, host: string, token: string): Promise<Deployment> {
+async function describeProject(
+  pem: string,
+  host: string,
+  token: string,
+): Promise<Reference['project']> {
   const text = POLICY_TEXT.replace(/kms: awskms:.*/, `data: ${JSON.stringify(pem)}`)
   const files = [
     { name: POLICY_FILE, text },
     { name: 'reviewed.yaml', text: reviewPolicy(text) },
   ]
-  const { policies } = await loadPolicies(files, {})
   const imageReview = { policies: [REVIEWED_POLICY] }
-  const config = parseConfig({
+  const config = {
     policies: '.',
     endpoint: 'https://127.0.0.1',
     outcomes: { key: { secrets: [{ id: 'reference', env: 'SEAL' }] } },
     registries: { plainHttp: [host] },
     clusters: [{ name: CLUSTER, tokens: [await hashOf(token)], imageReview }],
-  })
-  return createDeployment(config, policies)
+  }
+  return { config, files }
 }

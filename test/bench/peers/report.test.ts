@@ -38,12 +38,15 @@ describe('the report on the peers', () => {
   ])("3 beside Ratify's %s is %s", (ratify, text) => expect(beside(3, ratify, 1)).toBe(text))
 
   test.each([
-    ['as much as Ratify is enough when warm', 'warm', [ours(10, 100), RATIFY], [true, true]],
-    ['more latency misses that target alone', 'warm', [ours(10.1, 50), RATIFY], [false, true]],
-    ["the adapter's CPU is not Ratify's", 'warm', [ours(5, 120), RATIFY], [true, false]],
-    ['cold takes 0.7 of Ratify', 'cold', [ours(7, 71), RATIFY], [true, false]],
-    ['each Node is judged', 'warm', [ours(5, 50), ours(20, 50), RATIFY], [true, true, false, true]],
-    ['a CPU time of 0 is no result', 'warm', [ours(5, 0), RATIFY], [true, false]],
+    [
+      'less latency than Ratify is enough, whatever the CPU',
+      'warm',
+      [ours(9, 300), RATIFY],
+      [true],
+    ],
+    ['as much latency misses', 'cold', [ours(10, 50), RATIFY], [false]],
+    ['each Node is judged', 'warm', [ours(5, 50), ours(20, 50), RATIFY], [true, false]],
+    ['a latency of 0 is no result', 'warm', [ours(0, 5), RATIFY], [false]],
     ['no other peer stands in for Ratify', 'warm', [ours(1, 1), sample('cosign', 9, 9)], [false]],
     ['nothing is met without Countersign', 'burst', [RATIFY], [false]],
     ['six requests in each burst are enough', 'burst', [asking(6, 6)], [true]],

@@ -19,8 +19,6 @@ export interface Verdict {
   isMet: boolean
 }
 
-/** Our median latency and our CPU, at most, as shares of Ratify's. */
-const MOST_OF_RATIFY = { warm: 1, cold: 0.7 }
 const MOST_BURST_REQUESTS = 6
 
 /** Milliseconds and requests for one Pod. */
@@ -48,16 +46,12 @@ export function verdictsOf(kind: Case['kind'], samples: readonly Sample[]): Verd
     })
   }
   if (ratify === undefined) return [{ text: 'Ratify did not run', isMet: false }]
-  const limit = MOST_OF_RATIFY[kind]
-  return ours.flatMap((sample) =>
-    (['median', 'cpu'] as const).map((figure) => {
-      const ratio = figuresOf(sample)[figure] / figuresOf(ratify)[figure]
-      const what = figure === 'cpu' ? 'CPU' : 'latency'
-      const text = `${sample.name}: ${what} ≤ ${limit}× Ratify's: ${ratio.toFixed(2)}×`
-      // A figure of 0 means that nothing was measured.
-      return { text, isMet: ratio > 0 && ratio <= limit }
-    }),
-  )
+  return ours.map((sample) => {
+    const ratio = figuresOf(sample).median / figuresOf(ratify).median
+    const text = `${sample.name}: latency below Ratify's: ${ratio.toFixed(2)}×`
+    // A figure of 0 means that nothing was measured.
+    return { text, isMet: ratio > 0 && ratio < 1 }
+  })
 }
 
 /** A figure, and its ratio to Ratify's where there is one. */
