@@ -12,7 +12,10 @@ import {
 import { COMMAND_LINE_ONLY, isUpward, LAYERS, layerOf } from './architecture/layers.ts'
 
 /** Packages that one of our files imports at most, because everybody else goes through that file. */
-const SINGLE_IMPORTER = ['@aws-sdk/client-kms', 'esbuild']
+const SINGLE_IMPORTER = [
+  ...['kms', 'ecr', 'ecr-public', 's3', 'eventbridge'].map((name) => `@aws-sdk/client-${name}`),
+  'esbuild',
+]
 
 /** Answers `yaml.parse` in a policy. The only way from a function to the YAML parser, which is too large to load at the start. */
 const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'

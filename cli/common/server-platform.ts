@@ -13,7 +13,5 @@ export function serverPlatform(env: EnvVars, log: LogPort): Platform {
     ...nodeNetwork,
     sharesQuestions: true,
     maxBodyBytes: MAX_BODY_BYTES,
-    awsCredentials: async () =>
-      (await import('#functions/adapters/kms/aws.ts')).defaultAwsCredentials(),
   }
 }

@@ -1,6 +1,6 @@
 import { createHash, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
 import type { SigningAlgorithmSpec } from '@aws-sdk/client-kms'
-import type { AwsCredentials } from '#functions/adapters/kms/aws.ts'
+import { type AwsPlatform, awsClient } from '#functions/adapters/aws/client.ts'
 import { describeKmsError } from '#functions/adapters/kms/aws-error.ts'
 import { callKms } from '#functions/adapters/kms/call.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -31,9 +31,7 @@ export function localSigner(privateKey: KeyObject, hash: HashAlgorithm = 'sha256
 }
 
 /** A key in KMS and how to reach it. */
-export interface KmsSigningKey extends KmsKey {
-  /** The SDK's default provider chain unless given. */
-  credentials?: AwsCredentials | undefined
+export interface KmsSigningKey extends KmsKey, AwsPlatform {
   /** One of the key's signing algorithms; the first of `ALGORITHMS` that it has unless given. */
   algorithm?: string
   signal?: AbortSignal
@@ -54,14 +52,10 @@ const ALGORITHMS: readonly SigningAlgorithmSpec[] = [
  * it. Needs `kms:GetPublicKey` and `kms:Sign`. Throws as `callKms` does, and `KEY_INVALID`.
  */
 export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
-  const { GetPublicKeyCommand, KMSClient, SignCommand } = await import('@aws-sdk/client-kms')
-  const { keyId, region, endpoint, credentials, signal = new AbortController().signal } = key
-  const client = new KMSClient({
-    region,
-    maxAttempts: 1,
-    ...(endpoint !== undefined && { endpoint }),
-    ...(credentials !== undefined && { credentials }),
-  })
+  const { GetPublicKeyCommand, SignCommand } = await import('@aws-sdk/client-kms')
+  const { KMS } = await import('#functions/adapters/kms/aws.ts')
+  const { keyId, region, signal = new AbortController().signal } = key
+  const client = awsClient(key, KMS, key)
   const call = <T>(operation: string, send: (abortSignal: AbortSignal) => Promise<T>) =>
     callKms({
       doing: `KMS ${operation} of ${keyId} in ${region}`,

@@ -4,7 +4,6 @@ import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type {
   FetchPort,
   HashPort,
-  KmsKey,
   KmsPort,
   LogPort,
   TrustingFetch,
@@ -12,8 +11,6 @@ import type {
 } from '#shared/ports.ts'
 import { kmsKeyRing, type RingSecret, secretKeyRing } from '#shared/seal/keyring.ts'
 import type { KeyRing } from '#shared/seal/types.ts'
-import type { AwsCredentials } from './kms/aws.ts'
-import type { KmsPlatform } from './kms/aws-client.ts'
 
 /** Environment variables of a process, or bindings of a Worker: where secrets are looked up by name. */
 export type EnvVars = Readonly<Record<string, unknown>>
@@ -49,8 +46,6 @@ export interface Platform {
   beforeEnd?: (work: () => Promise<unknown>) => void
   /** AWS KMS when absent. */
   kms?: KmsPort
-  /** A fallback for when the environment has no AWS credentials. */
-  awsCredentials?: () => Promise<AwsCredentials | undefined>
 }
 
 /** A signed policy bundle that a process of this server has accepted. */
@@ -104,22 +99,14 @@ function variablesOf(entry: object): string[] {
   )
 }
 
-/**
- * AWS KMS with the credentials of the environment; without any there, those of the SDK's default chain. Loaded when it
- * is first called: most deployments without KMS keys never do.
- */
-export function kmsFrom(platform: KmsPlatform & Pick<Platform, 'kms'>): KmsPort {
+/** AWS KMS. Its client is loaded on first use, as a deployment without KMS keys never needs it. */
+export function kmsFrom(platform: Pick<Platform, 'env' | 'fetch' | 'kms'>): KmsPort {
   if (platform.kms !== undefined) return platform.kms
-  let clientFor: ((key: KmsKey) => KmsPort) | undefined
-  const load = async (key: KmsKey) => {
-    const { awsKmsClients } = await import('./kms/aws-client.ts')
-    clientFor ??= awsKmsClients(platform, awsCredentials(platform.env))
-    return clientFor(key)
-  }
+  const load = async () => (await import('./kms/aws.ts')).createAwsKms(platform)
   return {
-    getPublicKey: async (...call) => (await load(call[0])).getPublicKey(...call),
-    verify: async (...call) => (await load(call[0])).verify(...call),
-    generateMac: async (...call) => (await load(call[0])).generateMac(...call),
+    getPublicKey: async (...call) => (await load()).getPublicKey(...call),
+    verify: async (...call) => (await load()).verify(...call),
+    generateMac: async (...call) => (await load()).generateMac(...call),
   }
 }
 
@@ -135,21 +122,6 @@ export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: s
   return {
     getPublicKey: async (...call) => (await load()).getPublicKey(...call),
     verify: async (...call) => (await load()).verify(...call),
-  }
-}
-
-/** The AWS credentials of the environment, as Lambda sets them, or undefined. */
-export function awsCredentials(env: EnvVars): AwsCredentials | undefined {
-  const [accessKeyId, secretAccessKey, sessionToken] = [
-    env.AWS_ACCESS_KEY_ID,
-    env.AWS_SECRET_ACCESS_KEY,
-    env.AWS_SESSION_TOKEN,
-  ]
-  if (typeof accessKeyId !== 'string' || typeof secretAccessKey !== 'string') return undefined
-  return {
-    accessKeyId,
-    secretAccessKey,
-    ...(typeof sessionToken === 'string' && sessionToken !== '' && { sessionToken }),
   }
 }
 

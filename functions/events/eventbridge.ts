@@ -1,32 +1,18 @@
-import { awsPartition } from '#functions/adapters/aws-partition.ts'
-import type { AwsCredentials } from '#functions/adapters/kms/aws.ts'
-import { signed } from '#functions/adapters/sigv4.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
 import type { EventBridgeSinkConfig } from '#functions/deployment/config.ts'
-import { fromUtf8, utf8 } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import {
-  EVENTBRIDGE_MAX_BYTES,
-  EVENTBRIDGE_MAX_ENTRIES,
-  MAX_SINK_ANSWER_BYTES,
-} from '#shared/limits/events.ts'
-import type { FetchPort, HashPort } from '#shared/ports.ts'
-import { readResponseBody } from '#shared/registry/body.ts'
+import { utf8 } from '#shared/bytes.ts'
+import { EVENTBRIDGE_MAX_BYTES, EVENTBRIDGE_MAX_ENTRIES } from '#shared/limits/events.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
-import { DeliveryError, demandSuccess, type Sink } from './delivery.ts'
+import { DeliveryError, type Sink } from './delivery.ts'
 
 export interface EventBridgeOptions {
-  fetch: FetchPort
-  hash: HashPort
-  /** Epoch milliseconds. */
-  now: () => number
-  /** The function's AWS credentials, if it has any. */
-  keys: () => Promise<AwsCredentials | undefined>
-  /** The default region. A bus ARN overrides it. */
+  platform: Pick<Platform, 'env' | 'fetch'>
+  /** The default region, before that of the environment. A bus ARN overrides it. */
   region: string | undefined
 }
 
 interface Entry {
-  Time: number
+  Time: Date
   Source: string
   DetailType: string
   Detail: string
@@ -37,41 +23,19 @@ interface Entry {
 export function eventBridgeSink(
   { bus, source, region: named }: EventBridgeSinkConfig,
   maxEvents: number,
-  { fetch, hash, now, keys, region: own }: EventBridgeOptions,
+  { platform, region: own }: EventBridgeOptions,
 ): Sink {
   const region = named ?? /^arn:[^:]+:events:([^:]+):/.exec(bus)?.[1] ?? own
-  const host = region === undefined ? '' : `events.${region}.${awsPartition(region).domain}`
   const entryOf = (event: PolicyEvent): Entry => ({
-    Time: Math.floor(Date.parse(event.time) / 1000),
+    Time: new Date(Math.floor(Date.parse(event.time) / 1000) * 1000),
     Source: source,
     DetailType: `Image policy ${event.status}`,
     Detail: JSON.stringify(event),
     EventBusName: bus,
   })
-  const put = async (entries: readonly Entry[], signal: AbortSignal) => {
-    if (region === undefined) throw invalid(`no region for event bus ${bus}`)
-    const credentials = await keys()
-    if (credentials === undefined) throw invalid('no AWS credentials for EventBridge')
-    const body = JSON.stringify({ Entries: entries })
-    const headers = {
-      'content-type': 'application/x-amz-json-1.1',
-      'x-amz-target': 'AWSEvents.PutEvents',
-    }
-    const request = { host, region, service: 'events', headers, body }
-    const response = await fetch(`https://${host}/`, {
-      method: 'POST',
-      headers: signed(request, credentials, hash, now()),
-      body,
-      redirect: 'manual',
-      signal,
-    })
-    const reader = { signal, onBytes() {} }
-    const answer = await readResponseBody(response, MAX_SINK_ANSWER_BYTES, reader, 'PutEvents')
-    if (response.status === 400 && isThrottling(answer)) {
-      throw new DeliveryError('answered 400 ThrottlingException', true)
-    }
-    demandSuccess(response.status)
-    return refusedIn(answer, entries.length)
+  const put = async (entries: Entry[], signal: AbortSignal) => {
+    const { putEvents } = await import('./eventbridge-client.ts')
+    return putEvents(platform, { bus, region }, entries, signal)
   }
   return {
     name: `eventbridge ${bus.slice(bus.lastIndexOf('/') + 1)}`,
@@ -120,32 +84,4 @@ function partsOf(entries: readonly Entry[]): { entry: Entry; index: number }[][]
     room -= size
   }
   return parts
-}
-
-/** EventBridge throttles with the status of a bad request. The type may have a namespace. */
-function isThrottling(answer: Uint8Array): boolean {
-  try {
-    return /(?:^|#)ThrottlingException$/.test(JSON.parse(fromUtf8(answer)).__type)
-  } catch {
-    return false
-  }
-}
-
-/** The indices of rejected entries. Empty if the response reports no failures. */
-function refusedIn(answer: Uint8Array, count: number): Set<number> {
-  const refused = new Set<number>()
-  try {
-    const { FailedEntryCount, Entries }: Record<string, unknown> = JSON.parse(fromUtf8(answer))
-    if (!FailedEntryCount || !Array.isArray(Entries)) return refused
-    for (const [at, entry] of Entries.slice(0, count).entries()) {
-      if (entry?.ErrorCode !== undefined) refused.add(at)
-    }
-    return refused
-  } catch {
-    throw new DeliveryError('answered without JSON', true)
-  }
-}
-
-function invalid(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
 }

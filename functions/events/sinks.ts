@@ -1,4 +1,4 @@
-import { awsCredentials, fetchFrom, type Platform } from '#functions/adapters/ports.ts'
+import { fetchFrom, type Platform } from '#functions/adapters/ports.ts'
 import type { Config, SinkConfig } from '#functions/deployment/config.ts'
 import { DEFAULT_EVENT_BATCH } from '#shared/limits/events.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
@@ -29,16 +29,8 @@ export function createSinks(config: Config, platform: Platform): SinkSet {
 }
 
 function sinkOf(sink: SinkConfig, { kms, events }: Config, platform: Platform): Sink {
-  const { env, hash, now = Date.now } = platform
-  const fetch = fetchFrom(platform)
   const maxEvents = events?.batch ?? DEFAULT_EVENT_BATCH
-  if (sink.kind === 'http') return httpSink(sink, maxEvents, { fetch, env })
-  const found = [kms?.region, env.AWS_REGION, env.AWS_DEFAULT_REGION].find((name) => name)
-  return eventBridgeSink(sink, maxEvents, {
-    fetch,
-    hash,
-    now,
-    keys: async () => awsCredentials(env) ?? (await platform.awsCredentials?.()),
-    region: typeof found === 'string' ? found : undefined,
-  })
+  return sink.kind === 'http'
+    ? httpSink(sink, maxEvents, { fetch: fetchFrom(platform), env: platform.env })
+    : eventBridgeSink(sink, maxEvents, { platform, region: kms?.region })
 }

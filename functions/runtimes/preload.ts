@@ -27,12 +27,17 @@ export function preload(
   const chunks: Chunk[] = [
     [seals, () => import('#shared/engine/existing/controlled.ts')],
     [config.clusters.some(pinScopeOf) && seals, () => import('#shared/engine/kept-tags.ts')],
-    [sealsByKms, () => loadKms(platform)],
+    [sealsByKms || (policyBundle !== undefined && 'kms' in policyBundle.key), loadKms],
     [hasSinks || events?.log === true, () => import('#functions/events/emit.ts')],
     [hasSinks, () => import('#functions/events/sinks.ts')],
     [policyBundle !== undefined, () => import('#functions/policy-bundle/refresher.ts')],
+    [
+      events?.sinks.some(({ kind }) => kind === 'eventbridge') === true,
+      () => import('#functions/events/eventbridge-client.ts'),
+    ],
+    [policyBundle?.source.kind === 's3', () => import('#functions/policy-bundle/source/s3.ts')],
     [callsOut, async () => platform.loadNetwork?.()],
-    ...(verifies ? toVerify(config, policies, platform) : []),
+    ...(verifies ? toVerify(config, policies) : []),
   ]
   return Promise.all([
     ...chunks.map(([isWanted, load]) => isWanted && load()),
@@ -40,11 +45,7 @@ export function preload(
   ])
 }
 
-function toVerify(
-  { kms, registries }: Config,
-  policies: readonly CompiledPolicy[],
-  platform: Platform,
-): Chunk[] {
+function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy[]): Chunk[] {
   const attestors = policies
     .flatMap((policy) => policy.attestors)
     .map((each) => (each.kind === 'unresolved' ? each.draft : each))
@@ -56,7 +57,7 @@ function toVerify(
   return [
     [true, () => import('#shared/engine/host-calls/answers.ts')],
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
-    [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), () => loadKms(platform)],
+    [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), loadKms],
     [hasTrust, () => import('#shared/signature/sigstore/check.ts')],
     [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
     [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
@@ -71,6 +72,6 @@ function toVerify(
   ]
 }
 
-async function loadKms(platform: Platform): Promise<void> {
-  await (await import('#functions/adapters/kms/aws-client.ts')).loadSdkAhead(platform)
+function loadKms(): Promise<unknown> {
+  return import('#functions/adapters/kms/aws.ts')
 }

@@ -1,16 +1,21 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { S3 } from '@aws-sdk/client-s3'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
 import { registryLogins } from '#functions/adapters/registry-credentials/logins.ts'
 import { eventBridgeSink } from '#functions/events/eventbridge.ts'
-import type { FetchPort } from '#shared/ports.ts'
+import { fetchBundle } from '#functions/policy-bundle/source/fetch.ts'
+import { utf8 } from '#shared/bytes.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { AWS_ENV, Workspace } from '#test/cluster/parts/workspace.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
 import { serveMoto } from './parts/moto.ts'
 
 const never = () => new AbortController().signal
 
-describe.skipIf(isMissing('moto_server'))('requests that we sign ourselves, on moto', () => {
+describe.skipIf(isMissing('moto_server'))('ECR, EventBridge and S3 on moto', () => {
   let workspace: Workspace
   let url: string
   beforeAll(async () => {
@@ -19,8 +24,13 @@ describe.skipIf(isMissing('moto_server'))('requests that we sign ourselves, on m
   })
   afterAll(() => workspace.close())
 
-  /** moto takes service and region from the signature. */
-  const toMoto: FetchPort = (_, init) => fetch(url, init)
+  const platformOnMoto = (): Platform => ({
+    env: { ...AWS_ENV, AWS_ENDPOINT_URL: url },
+    fetch: nodeFetch,
+    hash: nodeHash,
+    log() {},
+    maxBodyBytes: 1,
+  })
 
   test.each([
     '123456789012.dkr.ecr.eu-central-1.amazonaws.com',
@@ -29,7 +39,7 @@ describe.skipIf(isMissing('moto_server'))('requests that we sign ourselves, on m
   ])('ECR gives a login for %s', async (host) => {
     const { credentials } = registryLogins(
       { credentials: [{ kind: 'amazon' }], plainHttp: [] },
-      { env: AWS_ENV, fetch: toMoto, hash: nodeHash, log() {}, maxBodyBytes: 1 },
+      platformOnMoto(),
     )
     expect(await credentials(host, 'app', never())).toEqual({
       kind: 'basic',
@@ -39,8 +49,7 @@ describe.skipIf(isMissing('moto_server'))('requests that we sign ourselves, on m
   })
 
   test('EventBridge takes an event, and a bus that does not exist is not tried again', async () => {
-    const keys = async () => ({ accessKeyId: 'test', secretAccessKey: 'test' })
-    const options = { fetch: toMoto, hash: nodeHash, now: Date.now, keys, region: 'eu-central-1' }
+    const options = { platform: platformOnMoto(), region: 'eu-central-1' }
     const put = (bus: string) =>
       eventBridgeSink({ kind: 'eventbridge', bus, source: 'countersign' }, 10, options).send(
         [eventWith()],
@@ -48,5 +57,23 @@ describe.skipIf(isMissing('moto_server'))('requests that we sign ourselves, on m
       )
     await expect(put('default')).resolves.toBeUndefined()
     await expect(put('nobody')).rejects.toMatchObject({ isTransient: false })
+  })
+
+  test('S3 gives a policy bundle, says when it is unchanged, and says when it is gone', async () => {
+    const region = 'us-east-1'
+    const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
+    const s3 = new S3({ region, endpoint: url, forcePathStyle: true, credentials })
+    onTestFinished(() => s3.destroy())
+    const object = { Bucket: 'policies', Key: 'bundles/prod(1).json' }
+    await s3.createBucket({ Bucket: object.Bucket })
+    const { ETag: etag } = await s3.putObject({ ...object, Body: 'content' })
+    const source = { kind: 's3', bucket: object.Bucket, key: object.Key, region } as const
+    const config = configWith({ url: 'https://x.example/' }, newKey())
+    const context = { config, platform: platformOnMoto(), signal: never() }
+    const read = (known?: string) => fetchBundle({ source }, known, context)
+    expect(await read()).toEqual({ status: 'found', file: utf8('content'), etag })
+    expect(await read(etag)).toEqual({ status: 'unchanged' })
+    await s3.deleteObject(object)
+    await expect(read(etag)).rejects.toThrow('answered 404')
   })
 })

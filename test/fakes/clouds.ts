@@ -111,7 +111,7 @@ function ecr(call: Call, { accounts, logins, now }: Setup): Answer {
   if (call.headers['x-amz-target'] !== wanted) return refuse('UnknownOperationException')
   const service = isPublic ? 'ecr-public' : 'ecr'
   const request = { ...call, method: 'POST', path: '/' }
-  const signed = checkSignature(request, accounts.aws, { service, now: now() })
+  const signed = checkSignature(request, accounts.aws, { service, now: Date.now() })
   if ('fault' in signed) return refuse(signed.fault)
   if (!call.host.includes(`.${signed.region}.`)) return refuse('InvalidSignatureException')
   const authorizationToken = Buffer.from(`AWS:${logins.ecr}`).toString('base64')

@@ -9,8 +9,6 @@ import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 export interface ObjectStoreOptions {
   /** The credentials that requests must be signed with. When absent, reads are anonymous. */
   reader?: SigningCaller & { region: string }
-  /** Epoch milliseconds; the system clock when absent. */
-  now?: () => number
   /** 0 picks a free one. */
   port?: number
 }
@@ -62,16 +60,16 @@ export async function startObjects(options: ObjectStoreOptions = {}): Promise<Ob
 function reply(
   { method = '', url = '/', headers }: IncomingMessage,
   objects: ReadonlyMap<string, StoredObject>,
-  { reader, now = Date.now }: ObjectStoreOptions,
+  { reader }: ObjectStoreOptions,
 ): RegistryReply {
   if (method !== 'GET') return refusal(405, 'MethodNotAllowed')
   if (reader !== undefined) {
     const request = { method, host: String(headers.host), path: url, headers, body: '' }
-    const signed = checkSignature(request, reader, { service: 's3', now: now() })
+    const signed = checkSignature(request, reader, { service: 's3', now: Date.now() })
     if ('fault' in signed) return refusal(403, 'SignatureDoesNotMatch')
     if (signed.region !== reader.region) return refusal(400, 'AuthorizationHeaderMalformed')
   }
-  const object = objects.get(decodeURIComponent(url))
+  const object = objects.get(decodeURIComponent(url.replace(/\?.*/, '')))
   // S3 answers 403 for a missing key when the caller may not list the bucket.
   if (object === undefined) return refusal(reader === undefined ? 404 : 403, 'NoSuchKey')
   const { content, etag } = object

@@ -6,7 +6,7 @@ export interface SignedRequest {
   method: string
   /** The host name that the caller signed. */
   host: string
-  /** Without a query. */
+  /** With its query, if that is sorted and escaped as it is signed. */
   path: string
   headers: IncomingHttpHeaders
   body: string
@@ -40,7 +40,8 @@ export function checkSignature(
   const lines = String(names)
     .split(';')
     .map((name) => `${name}:${name === 'host' ? host : headers[name]}`)
-  const canonical = [method, path, '', ...lines, '', names, sha256(body)].join('\n')
+  const [resource, query = ''] = path.split('?')
+  const canonical = [method, resource, query, ...lines, '', names, sha256(body)].join('\n')
   const text = ['AWS4-HMAC-SHA256', time, scope.join('/'), sha256(canonical)].join('\n')
   const key = scope.reduce<Buffer>(hmac, Buffer.from(`AWS4${secretAccessKey}`))
   const isRight =

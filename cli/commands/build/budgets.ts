@@ -12,13 +12,14 @@ export interface BundleBudget {
 /**
  * Limits per function bundle. A Worker is uploaded whole. Of a Lambda bundle, the bytes count that
  * every deployment loads; the chunks that one loads ahead count in the time.
- * Times leave a quarter for noise.
+ * Times leave a quarter for noise, and are of a deployment that does not load the AWS SDK.
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   'lambda/validate': { eagerBytes: 170 * KB, firstAnswerMs: 65 },
   'lambda/mutate': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
   'lambda/image-review': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
-  worker: { totalBytes: 1000 * KB },
+  // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.
+  worker: { totalBytes: 3000 * KB },
 }
 
 /** Milliseconds in a fresh process; absent where they were not measured. */

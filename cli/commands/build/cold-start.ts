@@ -69,8 +69,7 @@ export async function coldRun({ entry, event, env = {} }: ColdStart): Promise<Co
   const { stdout } = await promisify(execFile)(
     process.execPath,
     ['--input-type=module', '-e', SCRIPT, url, JSON.stringify(event ?? null)],
-    // Functions load the AWS SDK unless this tells them that they are on Lambda.
-    { env: { AWS_LAMBDA_RUNTIME_API: 'none', ...env } },
+    { env },
   )
   // The module may print too; the script's result is the last line.
   return JSON.parse(stdout.split('\n').at(-1) ?? '')

@@ -107,7 +107,7 @@ function redirected(code: string, aliases: Aliases, merged: string | undefined):
 }
 
 /** The outputs reachable from `start` through imports that `follow` accepts, including `start`. */
-export function reachedFrom(
+function reachedFrom(
   start: readonly string[],
   outputs: Metafile['outputs'],
   follow: (kind: string, file: string) => boolean,

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import type { Metafile } from 'esbuild'
 import type { NewBundle } from './folders.ts'
-import { reachedFrom, startFiles } from './merge-chunks.ts'
+import { startFiles } from './merge-chunks.ts'
 
 /** Bytes of minified code on disk. Only `deploymentBytes` includes the embedded deployment. */
 export interface BundleSizes {
@@ -11,7 +11,7 @@ export interface BundleSizes {
   eagerBytes: number
   /** Code that every deployment loads ahead, because nearly every first review needs it. */
   aheadBytes: number
-  /** Everything but the KMS client. */
+  /** Everything but the AWS SDK. */
   ownBytes: number
   /** Everything. */
   totalBytes: number
@@ -19,7 +19,7 @@ export interface BundleSizes {
 
 /** What esbuild calls the module that holds the deployment. */
 const DEPLOYMENT_MODULE = 'countersign:deployment'
-const KMS_CLIENT = '@aws-sdk/client-kms'
+const AWS_SDK = /node_modules\/@(?:aws|aws-sdk|smithy)\//
 
 /** Measures a function bundle. A chunk that was merged into another has no file, and counts there. */
 export function sizesOf(
@@ -28,14 +28,17 @@ export function sizesOf(
   ahead: readonly string[],
 ): BundleSizes {
   const written = new Map(files.map(({ name, contents }) => [name, Buffer.byteLength(contents)]))
-  const entry = Object.keys(outputs).find((file) => path.basename(file) === 'index.mjs') ?? ''
   const deploymentBytes = Object.values(outputs).reduce(
     (sum, { inputs }) => sum + (inputs[DEPLOYMENT_MODULE]?.bytesInOutput ?? 0),
     0,
   )
   const bytesOf = (some: Iterable<string>) =>
     [...some].reduce((sum, file) => sum + (written.get(path.basename(file)) ?? 0), -deploymentBytes)
-  const isOwn = (file: string) => !outputs[file]?.entryPoint?.includes(KMS_CLIENT)
+  const sdkBytes = Object.values(outputs)
+    .flatMap(({ inputs }) => Object.entries(inputs))
+    .reduce((sum, [file, { bytesInOutput }]) => sum + (AWS_SDK.test(file) ? bytesInOutput : 0), 0)
+  // esbuild also writes the chunks of imports in dead code, and they are uploaded like the others.
+  const totalBytes = bytesOf(Object.keys(outputs).filter((file) => file.endsWith('.mjs')))
   const eager = startFiles(outputs, [])
   const start = startFiles(outputs, ahead)
   const aheadBytes = [...start]
@@ -46,8 +49,7 @@ export function sizesOf(
     deploymentBytes,
     eagerBytes: bytesOf(start) - aheadBytes,
     aheadBytes,
-    ownBytes: bytesOf(reachedFrom([entry], outputs, (_, file) => isOwn(file))),
-    // esbuild also writes the chunks of imports in dead code, and they are uploaded like the others.
-    totalBytes: bytesOf(Object.keys(outputs).filter((file) => file.endsWith('.mjs'))),
+    ownBytes: totalBytes - sdkBytes,
+    totalBytes,
   }
 }

@@ -1,7 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
 import { readText } from '#cli/files/read.ts'
 import { kmsSigner, localSigner } from '#cli/signing/keys.ts'
-import { awsCredentials } from '#functions/adapters/ports.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
@@ -21,8 +20,7 @@ export async function signerOf(
     if (keyFile !== undefined) {
       throw invalid(`policyBundle.key is ${key.kms}, which signs in KMS: leave --key out`)
     }
-    const credentials = awsCredentials(env)
-    const { sign } = await kmsSigner({ ...resolveKmsKey(key.kms, config.kms), credentials })
+    const { sign } = await kmsSigner({ ...resolveKmsKey(key.kms, config.kms), env })
     return { keyId: key.kms, sign }
   }
   if (keyFile === undefined) {

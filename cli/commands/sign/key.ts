@@ -1,7 +1,6 @@
 import { badInput } from '#cli/common/faults.ts'
 import type { Io } from '#cli/common/io.ts'
 import { type KeySigner, kmsSigner, localSigner } from '#cli/signing/keys.ts'
-import { awsCredentials } from '#functions/adapters/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { parseKmsReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
@@ -89,7 +88,7 @@ async function keyInKms(io: Io, text: string, options: KeyOptions): Promise<KeyS
   // Whoever types the reference chooses its endpoint, unlike the author of a policy.
   const own = named?.endpoint === undefined ? [] : [`https://${named.endpoint}`]
   const key = resolveKmsKey(text, { region, endpoints: [...(options.kmsEndpoint ?? []), ...own] })
-  return kmsSigner({ ...key, credentials: awsCredentials(io.env), signal: io.signal })
+  return kmsSigner({ ...key, env: io.env, signal: io.signal })
 }
 
 async function profileRegion(): Promise<string> {

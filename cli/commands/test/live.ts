@@ -57,8 +57,6 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
     log: () => undefined,
     hash: nodeHash,
     maxBodyBytes: MAX_BODY_BYTES,
-    awsCredentials: async () =>
-      (await import('#functions/adapters/kms/aws.ts')).defaultAwsCredentials(),
   }
   const http = config && !offline ? createContextPorts(config, platform).http : undefined
   if (config !== undefined && !offline && !options.hasOwnLogins) {

@@ -115,8 +115,6 @@ async function loginsOf({
     log: () => undefined,
     hash: nodeHash,
     maxBodyBytes: MAX_BODY_BYTES,
-    awsCredentials: async () =>
-      (await import('#functions/adapters/kms/aws.ts')).defaultAwsCredentials(),
   }
   const logins = registryLogins(withVariables(config, env, unused), platform)
   return {

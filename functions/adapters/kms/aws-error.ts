@@ -1,3 +1,7 @@
+import { AdmissionError } from '#shared/errors.ts'
+import { networkCodeOf } from '#shared/registry/fetch.ts'
+import { errorNameOf, NO_ENDPOINT, statusOf } from '../aws/errors.ts'
+
 /** What an error of the KMS client means: the code, the reason in words, and whether a second try may help. */
 export interface KmsFault {
   code: 'KMS_REFUSED' | 'KMS_UNAVAILABLE'
@@ -41,7 +45,8 @@ const OUTAGES: Readonly<Record<string, string>> = {
  * errors echo parts of the signed request. `isSent` is false if no request has left yet.
  */
 export function describeKmsError(thrown: unknown, isSent = true): KmsFault {
-  const name = nameOf(thrown)
+  if (thrown instanceof AdmissionError) return unavailable(thrown.message, false)
+  const name = errorNameOf(thrown)
   const status = statusOf(thrown)
   const named = (reason: string) => `${reason} (${name})`
   if (Object.hasOwn(REFUSALS, name)) return refused(named(REFUSALS[name] ?? ''))
@@ -54,12 +59,13 @@ export function describeKmsError(thrown: unknown, isSent = true): KmsFault {
     return unavailable(named(`HTTP ${status}`), true)
   }
   if (status !== undefined && status >= 400) return refused(named(`HTTP ${status}`))
-  // Check this before the name: the SDK reports a reset connection as TimeoutError.
-  const network = networkCodeOf(thrown)
-  if (network !== undefined) return unavailable(`the connection failed (${network})`, true)
+  const network = networkCodeOf(thrown) || (thrown instanceof TypeError ? ' (TypeError)' : '')
+  if (network !== '') return unavailable(`the connection failed${network}`, true)
   switch (name) {
     case 'CredentialsProviderError':
       return unavailable('no AWS credentials could be loaded', false)
+    case 'EndpointError':
+      return unavailable(NO_ENDPOINT, false)
     case 'TimeoutError':
     case 'AbortError':
       return unavailable(isSent ? 'no answer in time' : 'no AWS credentials in time', false)
@@ -81,23 +87,4 @@ function refused(reason: string): KmsFault {
 
 function unavailable(reason: string, retry: boolean): KmsFault {
   return { code: 'KMS_UNAVAILABLE', reason, retry }
-}
-
-function nameOf(thrown: unknown): string {
-  const name = thrown instanceof Error || thrown instanceof DOMException ? thrown.name : ''
-  return /^[A-Za-z]{1,80}$/.test(name) ? name : 'unknown error'
-}
-
-/** The SDK records the HTTP status even if it cannot parse the response. */
-function statusOf(thrown: unknown): number | undefined {
-  const { $metadata } = Object(thrown) as { $metadata?: { httpStatusCode?: unknown } }
-  const status = $metadata?.httpStatusCode
-  return typeof status === 'number' ? status : undefined
-}
-
-/** `ECONNREFUSED`, `ECONNRESET`, … on Node; a TypeError from `fetch` elsewhere. */
-function networkCodeOf(thrown: unknown): string | undefined {
-  const { code } = Object(thrown) as { code?: unknown }
-  if (typeof code === 'string' && /^E[A-Z]{2,30}$/.test(code)) return code
-  return thrown instanceof TypeError ? thrown.name : undefined
 }

@@ -1,35 +1,32 @@
-import type { KMSClient, SigningAlgorithmSpec } from '@aws-sdk/client-kms'
+import {
+  GenerateMacCommand,
+  GetPublicKeyCommand,
+  KMSClient,
+  KMSInvalidSignatureException,
+  type SigningAlgorithmSpec,
+  VerifyCommand,
+} from '@aws-sdk/client-kms'
 import type { Bytes } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import { KMS_CALL_TIMEOUT_MS, KMS_SETUP_MS } from '#shared/limits/kms.ts'
+import { KMS_CALL_TIMEOUT_MS, KMS_SETUP_MS, MAX_KMS_ANSWER_BYTES } from '#shared/limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey, KmsVerification } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
+import { type AwsPlatform, type AwsService, awsClient } from '../aws/client.ts'
 import { describeKmsError } from './aws-error.ts'
 import { callKms, timedOut } from './call.ts'
 
-/** Long-lived or session credentials of AWS. */
-export interface AwsCredentials {
-  accessKeyId: string
-  secretAccessKey: string
-  sessionToken?: string
-}
-
-export interface AwsKmsOptions {
-  /** Explicit credentials, for Workers; without them the SDK's default provider chain, for Lambda and Node. */
-  credentials?: AwsCredentials | (() => Promise<AwsCredentials>)
-  /** The endpoint of keys that name none, by region, such as a VPC endpoint; undefined means AWS's public one. */
-  endpointFor?: (region: string) => string | undefined
+export interface AwsKmsOptions extends AwsPlatform {
   /** The timeout of one call. Defaults to `KMS_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
   /** Defaults to `KMS_SETUP_MS`; tests shorten it. */
   setupMs?: number
 }
 
-type Sdk = typeof import('@aws-sdk/client-kms')
-
-/** Loads the SDK. */
-export function loadSdk(): Promise<Sdk> {
-  return import('@aws-sdk/client-kms')
+/** AWS KMS, for `awsClient`. */
+export const KMS: AwsService<KMSClient> = {
+  id: 'KMS',
+  maxResponseBytes: MAX_KMS_ANSWER_BYTES,
+  // `callKms` retries: the SDK's own backoff after throttling is longer than a webhook can wait.
+  create: (config) => new KMSClient({ ...config, maxAttempts: 1 }),
 }
 
 /** Sets the timeout of a command, and gives the options to send it with. */
@@ -47,38 +44,19 @@ interface Call<T> {
   operation: string
   key: KmsKey
   signal: AbortSignal
-  send: (client: KMSClient, sdk: Sdk, timed: Timed) => Promise<T>
+  send: (client: KMSClient, timed: Timed) => Promise<T>
 }
 
 /**
- * A KmsPort over AWS KMS. The SDK is loaded on first use, since it is larger than all other code
- * together. Each call goes to its key's region and endpoint. Throttling, server errors and failed
- * connections are retried once; timeouts are not. `describeKmsError` classifies errors.
+ * A KmsPort over AWS KMS. Each call goes to its key's region and endpoint. Throttling, server errors
+ * and failed connections are retried once; timeouts are not. `describeKmsError` classifies errors.
  */
 export function createAwsKms(options: AwsKmsOptions = {}): KmsPort {
   return new AwsKms(options)
 }
 
-/**
- * Credentials from the SDK's default provider chain: a profile, SSO or an instance role. Throws
- * `CONFIG_INVALID` if there are none. Only the CLI needs this; functions use the environment.
- */
-export async function defaultAwsCredentials(): Promise<AwsCredentials> {
-  const { KMSClient } = await loadSdk()
-  try {
-    // The provider chain is not a direct dependency, so borrow it from a client.
-    const found = await new KMSClient({ region: 'us-east-1' }).config.credentials()
-    const { accessKeyId, secretAccessKey, sessionToken } = found
-    return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) }
-  } catch (cause) {
-    throw new AdmissionError('CONFIG_INVALID', 'no AWS credentials on this machine', { cause })
-  }
-}
-
 class AwsKms implements KmsPort {
   readonly #options: AwsKmsOptions
-  /** By region and endpoint. */
-  readonly #clients = new Map<string, KMSClient>()
 
   constructor(options: AwsKmsOptions) {
     this.#options = options
@@ -89,8 +67,8 @@ class AwsKms implements KmsPort {
       operation: 'GetPublicKey',
       key,
       signal,
-      async send(client, sdk, timed) {
-        const command = new sdk.GetPublicKeyCommand({ KeyId: key.keyId })
+      async send(client, timed) {
+        const command = new GetPublicKeyCommand({ KeyId: key.keyId })
         const answer = await client.send(command, timed(command))
         return {
           spki: present(answer.PublicKey, 'PublicKey').slice(),
@@ -113,8 +91,8 @@ class AwsKms implements KmsPort {
       operation: 'Verify',
       key,
       signal,
-      async send(client, sdk, timed) {
-        const command = new sdk.VerifyCommand({
+      async send(client, timed) {
+        const command = new VerifyCommand({
           KeyId: key.keyId,
           ...input,
           Signature: call.signature,
@@ -124,7 +102,7 @@ class AwsKms implements KmsPort {
         try {
           return (await client.send(command, timed(command))).SignatureValid === true
         } catch (thrown) {
-          if (thrown instanceof sdk.KMSInvalidSignatureException) return false
+          if (thrown instanceof KMSInvalidSignatureException) return false
           throw thrown
         }
       },
@@ -136,8 +114,8 @@ class AwsKms implements KmsPort {
       operation: 'GenerateMac',
       key,
       signal,
-      async send(client, sdk, timed) {
-        const command = new sdk.GenerateMacCommand({
+      async send(client, timed) {
+        const command = new GenerateMacCommand({
           KeyId: key.keyId,
           Message: message,
           MacAlgorithm: 'HMAC_SHA_256',
@@ -149,10 +127,9 @@ class AwsKms implements KmsPort {
 
   /**
    * KMS's time starts when the signed request leaves. Otherwise it would be blamed for a slow cold
-   * start, in which the SDK is loaded, sets itself up and looks for credentials.
+   * start, in which the SDK sets itself up and looks for credentials.
    */
   async #run<T>({ operation, key, signal, send }: Call<T>): Promise<T> {
-    const sdk = await loadSdk()
     const { callTimeoutMs = KMS_CALL_TIMEOUT_MS, setupMs = KMS_SETUP_MS } = this.#options
     const doing = `KMS ${operation} of ${key.keyId} in ${key.region}`
     let isSent = false
@@ -177,32 +154,9 @@ class AwsKms implements KmsPort {
       signal,
       timeoutMs: setupMs + callTimeoutMs,
       describe: (thrown) => describeKmsError(thrown, isSent),
-      send: async (attempt) => send(this.#clientFor(sdk, key), sdk, timedWithin(attempt)),
+      send: async (attempt) => send(awsClient(this.#options, KMS, key), timedWithin(attempt)),
     })
   }
-
-  #clientFor(sdk: Sdk, { region, endpoint }: KmsKey): KMSClient {
-    const url = endpoint ?? this.#options.endpointFor?.(region)
-    const id = `${region} ${url ?? ''}`
-    const client = this.#clients.get(id) ?? createClient(sdk, this.#options, region, url)
-    this.#clients.set(id, client)
-    return client
-  }
-}
-
-function createClient(
-  sdk: Sdk,
-  { credentials }: AwsKmsOptions,
-  region: string,
-  endpoint: string | undefined,
-): KMSClient {
-  return new sdk.KMSClient({
-    region,
-    // One try each: the SDK's own backoff after throttling is longer than a webhook can wait.
-    maxAttempts: 1,
-    ...(endpoint === undefined ? {} : { endpoint }),
-    ...(credentials === undefined ? {} : { credentials }),
-  })
 }
 
 /** A member KMS always sends. Its absence means something else answered. */

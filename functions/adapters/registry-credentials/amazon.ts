@@ -1,65 +1,72 @@
+import { ECRClient, GetAuthorizationTokenCommand } from '@aws-sdk/client-ecr'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { isJsonObject as isObject } from '#shared/json.ts'
-import type { HashPort } from '#shared/ports.ts'
-import { field, type RegistryObject } from '#shared/registry/json-object.ts'
-import type { AwsCredentials } from '../kms/aws.ts'
-import { signed } from '../sigv4.ts'
+import { MAX_TOKEN_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import { type AwsPlatform, type AwsService, awsClient } from '../aws/client.ts'
+import { describeAwsError, loadCredentials } from '../aws/errors.ts'
 import type { Login } from './cache.ts'
-import type { CloudCall } from './cloud.ts'
-import { type EcrEndpoint, ecrEndpoint } from './hosts.ts'
+import type { EcrApi } from './hosts.ts'
 
-export interface AmazonOptions {
-  call: CloudCall
-  hash: HashPort
-  /** Epoch milliseconds. */
-  now: () => number
-  /** The function's AWS credentials. */
-  keys: () => Promise<AwsCredentials>
+/** What both services return. */
+interface EcrToken {
+  authorizationToken?: string | undefined
+  expiresAt?: Date | undefined
 }
 
-/** `GetAuthorizationToken` of the two services. */
-const TARGETS: Readonly<Record<EcrEndpoint['service'], string>> = {
-  ecr: 'AmazonEC2ContainerRegistry_V20150921.GetAuthorizationToken',
-  'ecr-public': 'SpencerFrontendService.GetAuthorizationToken',
+const ECR: AwsService<ECRClient> = {
+  id: 'ECR',
+  maxResponseBytes: MAX_TOKEN_BYTES,
+  create: (config) => new ECRClient({ ...config, maxAttempts: MAX_TRIES }),
 }
+
+const CODES = {
+  config: 'CONFIG_INVALID',
+  refused: 'REGISTRY_UNAUTHORIZED',
+  throttled: 'REGISTRY_THROTTLED',
+  unavailable: 'REGISTRY_UNREACHABLE',
+} as const
 
 /**
- * The login for an ECR registry, good for twelve hours: needs `ecr:GetAuthorizationToken`, or for ECR Public
- * `ecr-public:GetAuthorizationToken` and `sts:GetServiceBearerToken`. Throws as a CloudCall does.
+ * The credentials for ECR, good for twelve hours. Needs `ecr:GetAuthorizationToken`, or for ECR
+ * Public `ecr-public:GetAuthorizationToken` and `sts:GetServiceBearerToken`. Throws one of `CODES`,
+ * `REGISTRY_TOO_LARGE` or `DEADLINE_EXCEEDED`.
  */
 export async function amazonLogin(
-  registry: string,
-  { call, hash, now, keys }: AmazonOptions,
+  api: EcrApi,
+  platform: AwsPlatform,
   signal: AbortSignal,
 ): Promise<Login> {
-  const endpoint = ecrEndpoint(registry)
-  if (endpoint === undefined) throw new TypeError(`${registry} is not an ECR registry`)
-  const { host, service } = endpoint
-  const headers = {
-    'content-type': 'application/x-amz-json-1.1',
-    'x-amz-target': TARGETS[service],
-  }
-  const request = { ...endpoint, headers, body: '{}' }
-  const post = { headers: signed(request, await keys(), hash, now()), body: request.body }
-  return loginIn(await call(`https://${host}/`, post, signal), host)
-}
-
-/** Private registries answer with a list of one, public ones without the list. */
-function loginIn(answer: RegistryObject, host: string): Login {
-  const data = field(answer, 'authorizationData')
-  const found = Array.isArray(data) ? data[0] : data
-  const [token, expiresAt] = ['authorizationToken', 'expiresAt'].map((name) =>
-    isObject(found) ? field(found, name) : undefined,
+  const isPublic = api.service === 'ecr-public'
+  const getToken = isPublic ? (await import('./amazon-public.ts')).getPublicToken : getPrivateToken
+  const what = `${isPublic ? 'ECR Public' : 'ECR'} GetAuthorizationToken in ${api.region}`
+  const token = await withTimeout(signal, REGISTRY_CALL_TIMEOUT_MS, what, (attempt) =>
+    getToken(api, platform, attempt).catch((cause: unknown) => {
+      const { kind, reason } = describeAwsError(cause)
+      const code = cause instanceof AdmissionError ? cause.code : CODES[kind]
+      throw new AdmissionError(code, `${what}: ${reason}`, { cause })
+    }),
   )
-  const [, username, password] = /^([^:]+):(.+)$/s.exec(decoded(token)) ?? []
-  if (username === undefined || password === undefined || typeof expiresAt !== 'number') {
-    throw new AdmissionError('REGISTRY_UNREACHABLE', `${host}: answered without a login`)
+  const [, username, password] = /^([^:]+):(.+)$/s.exec(decode(token?.authorizationToken)) ?? []
+  const expiresAt = token?.expiresAt
+  if (username === undefined || password === undefined || !(expiresAt instanceof Date)) {
+    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: the response has no credentials`)
   }
-  return { credential: { kind: 'basic', username, password }, expiresAt: expiresAt * 1000 }
+  return { credential: { kind: 'basic', username, password }, expiresAt: expiresAt.getTime() }
 }
 
-function decoded(token: unknown): string {
+async function getPrivateToken(
+  api: EcrApi,
+  platform: AwsPlatform,
+  abortSignal: AbortSignal,
+): Promise<EcrToken | undefined> {
+  const client = awsClient(platform, ECR, api)
+  await loadCredentials(client)
+  const response = await client.send(new GetAuthorizationTokenCommand({}), { abortSignal })
+  return response.authorizationData?.[0]
+}
+
+function decode(token: unknown): string {
   const bytes = typeof token === 'string' ? fromBase64(token) : undefined
   try {
     return bytes === undefined ? '' : fromUtf8(bytes)

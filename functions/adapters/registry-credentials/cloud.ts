@@ -18,14 +18,7 @@ export type CloudCall = (
 ) => Promise<RegistryObject>
 
 /** Error codes that are transient although they come with status 400. */
-const TRANSIENT: ReadonlySet<string> = new Set([
-  'ThrottlingException',
-  'TooManyRequestsException',
-  'RequestLimitExceeded',
-  'ServerException',
-  'temporarily_unavailable',
-  'server_error',
-])
+const TRANSIENT: ReadonlySet<string> = new Set(['temporarily_unavailable', 'server_error'])
 
 /**
  * A CloudCall with the guards of registry calls: public hosts over HTTPS only, no redirect, bounded
@@ -83,13 +76,13 @@ function read(body: Uint8Array, what: string): RegistryObject | undefined {
 }
 
 /**
- * The error code in an AWS (`__type`), OAuth 2 (`error`) or registry (`errors`) response. Free text
+ * The error code in an OAuth 2 (`error`) or registry (`errors`) response. Free text
  * could contain anything and is omitted.
  */
 function errorOf(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
   const first = Array.isArray(errors) && isObject(errors[0]) ? field(errors[0], 'code') : undefined
-  const found = field(answer, '__type') ?? field(answer, 'error') ?? first
-  const code = typeof found === 'string' ? found.slice(found.lastIndexOf('#') + 1) : ''
+  const found = field(answer, 'error') ?? first
+  const code = typeof found === 'string' ? found : ''
   return /^[A-Za-z_]{1,60}$/.test(code) ? code : ''
 }

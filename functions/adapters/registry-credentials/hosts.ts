@@ -1,52 +1,42 @@
-import { awsPartition } from '../aws-partition.ts'
+import { awsPartition } from './aws-partition.ts'
 
 /** Providers that issue logins for the registries they operate. */
 export type LoginProvider = 'amazon' | 'azure' | 'google' | 'github'
 
-/**
- * The API that issues an ECR login. It is derived from the registry's name, so no request is signed
- * for another host.
- */
-export interface EcrEndpoint {
-  /** `api.ecr.eu-central-1.amazonaws.com`. */
-  host: string
-  region: string
+/** The API that issues the credentials of an ECR registry, as the registry's name implies it. */
+export interface EcrApi {
   service: 'ecr' | 'ecr-public'
+  region: string
+  fips: boolean
+  dualStack: boolean
 }
 
 const ECR =
   /^\d{12}\.dkr([.-])ecr(-fips)?\.((?:[a-z]{2}|eusc)(?:-[a-z]{2,12}){1,3}-\d{1,2})\.([a-z0-9.-]+)$/
 
-/** The names of ECR Public and their APIs. It issues tokens only in us-east-1. */
-const ECR_PUBLIC: ReadonlyMap<string, string> = new Map([
-  ['public.ecr.aws', 'api.ecr-public.us-east-1.amazonaws.com'],
-  ['ecr-public.aws.com', 'ecr-public.us-east-1.api.aws'],
-])
-
 /**
- * The endpoint for an ECR registry, or undefined for other hosts. The account id is ignored: one
+ * The API for an ECR registry, or undefined for other hosts. The account id is ignored: one
  * login works for every account that grants the caller access. A FIPS or dual-stack registry gets
  * the API of the same kind, as its users may be allowed or able to reach no other.
  */
-export function ecrEndpoint(host: string): EcrEndpoint | undefined {
-  const api = ECR_PUBLIC.get(host)
-  if (api !== undefined) return { host: api, region: 'us-east-1', service: 'ecr-public' }
-  const [, separator, fips = '', region, suffix] = ECR.exec(host) ?? []
+export function ecrApi(host: string): EcrApi | undefined {
+  if (host === 'public.ecr.aws' || host === 'ecr-public.aws.com') {
+    // ECR Public issues tokens only in us-east-1.
+    const dualStack = host === 'ecr-public.aws.com'
+    return { service: 'ecr-public', region: 'us-east-1', fips: false, dualStack }
+  }
+  const [, separator, fips, region, suffix] = ECR.exec(host) ?? []
   if (region === undefined) return undefined
   const { domain, dualStackDomain } = awsPartition(region)
   // AWS's own tools spell the European Sovereign Cloud's dual-stack names without `on.`.
   const isBare = region.startsWith('eusc-') && suffix === dualStackDomain
-  if (suffix === `on.${dualStackDomain}` || isBare) {
-    return { host: `ecr${fips}.${region}.api.${dualStackDomain}`, region, service: 'ecr' }
-  }
-  if (suffix !== domain || separator !== '.') return undefined
-  // Only amazonaws.com has the FIPS API under its older name too, which egress rules may list.
-  const name = fips !== '' && domain === 'amazonaws.com' ? 'ecr-fips' : `api.ecr${fips}`
-  return { host: `${name}.${region}.${domain}`, region, service: 'ecr' }
+  const dualStack = suffix === `on.${dualStackDomain}` || isBare
+  if (!dualStack && (suffix !== domain || separator !== '.')) return undefined
+  return { service: 'ecr', region, fips: fips !== undefined, dualStack }
 }
 
 const HOSTS: Readonly<Record<LoginProvider, (host: string) => boolean>> = {
-  amazon: (host) => ecrEndpoint(host) !== undefined,
+  amazon: (host) => ecrApi(host) !== undefined,
   // The public cloud only: a login of one cloud is not sent to another.
   azure: (host) => /^[a-z0-9][a-z0-9-]{0,61}[a-z0-9]\.azurecr\.io$/.test(host),
   google: (host) =>

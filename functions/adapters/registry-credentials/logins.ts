@@ -8,11 +8,10 @@ import {
 } from '#shared/registry/credentials.ts'
 import { parseHostPattern } from '#shared/registry/host-pattern.ts'
 import type { CredentialNames, CredentialProvider } from '#shared/registry/types.ts'
-import type { AwsCredentials } from '../kms/aws.ts'
-import { awsCredentials, fetchFrom, type Platform, secretFrom } from '../ports.ts'
+import { fetchFrom, type Platform, secretFrom } from '../ports.ts'
 import { type Login, LoginCache } from './cache.ts'
 import { createCloudCall } from './cloud.ts'
-import { ecrEndpoint, isHostOf } from './hosts.ts'
+import { ecrApi, isHostOf } from './hosts.ts'
 
 /** The registry credentials that the config defines. */
 export interface RegistryLogins {
@@ -98,7 +97,7 @@ function portOf(providers: readonly Provider[]): CredentialsPort {
 
 /** Provider modules are imported lazily, so deployments load only those they use. */
 function providersOf(sources: readonly ProviderSource[], platform: Platform): Provider[] {
-  const { env, hash, log, now = Date.now } = platform
+  const { env, log, now = Date.now } = platform
   const cache = new LoginCache(now)
   const call = createCloudCall({ fetch: fetchFrom(platform), now })
   const warned = new Set<string>()
@@ -118,12 +117,12 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
         case 'github':
           return basic('countersign', secretFrom(env, source.tokenEnv))
         case 'amazon': {
+          const api = ecrApi(host)
+          if (api === undefined) return undefined
           const { amazonLogin } = await import('./amazon.ts')
-          const keys = () => awsCredentialsOf(platform)
           // One login is good for every account.
-          const { host: api = host, service } = ecrEndpoint(host) ?? {}
-          const login = cached(api, () => amazonLogin(host, { call, hash, now, keys }, signal))
-          return service === 'ecr-public' ? login.catch(anonymousAt(host)) : login
+          const login = cached(JSON.stringify(api), () => amazonLogin(api, platform, signal))
+          return api.service === 'ecr-public' ? login.catch(anonymousAt(host)) : login
         }
         case 'google': {
           const { googleLogin } = await import('./google.ts')
@@ -146,13 +145,6 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
       }
     },
   }))
-}
-
-/** AWS credentials from the environment, or else from the platform. Throws `CONFIG_INVALID`. */
-async function awsCredentialsOf(platform: Platform): Promise<AwsCredentials> {
-  const found = awsCredentials(platform.env) ?? (await platform.awsCredentials?.())
-  if (found !== undefined) return found
-  throw missing('no AWS credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set')
 }
 
 function entriesOf(source: StaticSource, env: Platform['env']): readonly CredentialEntry[] {

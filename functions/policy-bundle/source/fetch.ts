@@ -1,11 +1,11 @@
 import { fetchFrom } from '#functions/adapters/ports.ts'
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
-import { MAX_ETAG_CHARS, MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
-import { asBundleFault, unavailable } from '../faults.ts'
+import { asBundleFault } from '../faults.ts'
 import { readR2 } from './r2.ts'
-import { s3Request } from './s3.ts'
-import type { FetchContext, Fetched, StoreRequest } from './types.ts'
+import { unexpectedStatus, usableEtag } from './response.ts'
+import type { FetchContext, Fetched } from './types.ts'
 
 /**
  * Fetches the policy bundle unless it still has this ETag. Throws `POLICY_BUNDLE_UNAVAILABLE`
@@ -18,29 +18,26 @@ export async function fetchBundle(
   context: FetchContext,
 ): Promise<Fetched> {
   try {
-    return source.kind === 'r2'
-      ? await readR2(source, etag, context)
-      : await get(await requestFor(source, context), etag, context)
+    switch (source.kind) {
+      case 'url':
+        return await readUrl(source.url, etag, context)
+      case 's3':
+        return await (await import('./s3.ts')).readS3(source, etag, context)
+      case 'r2':
+        return await readR2(source, etag, context)
+    }
   } catch (thrown) {
     throw asBundleFault(thrown, nameOf(source))
   }
 }
 
-async function requestFor(
-  source: Exclude<BundleSource, { kind: 'r2' }>,
-  context: FetchContext,
-): Promise<StoreRequest> {
-  return source.kind === 's3' ? s3Request(source, context) : { url: source.url, headers: {} }
-}
-
-async function get(
-  { url, headers }: StoreRequest,
+async function readUrl(
+  url: string,
   etag: string | undefined,
   { platform, signal }: FetchContext,
 ): Promise<Fetched> {
   const response = await fetchFrom(platform)(url, {
     headers: {
-      ...headers,
       'user-agent': 'countersign',
       ...(etag !== undefined && { 'if-none-match': etag }),
     },
@@ -53,28 +50,11 @@ async function get(
   }
   if (response.status !== 200) {
     discard(response)
-    throw unavailable(`answered ${response.status}${HINTS[response.status] ?? ''}`)
+    throw unexpectedStatus(response.status)
   }
   const reader = { signal, onBytes() {} }
   const file = await readResponseBody(response, MAX_POLICY_BUNDLE_BYTES, reader, 'policy bundle')
   return { status: 'found', file, etag: usableEtag(response.headers.get('etag')) }
-}
-
-const REDIRECTS = '; redirects are not followed'
-const HINTS: Readonly<Record<number, string>> = {
-  301: `${REDIRECTS} (S3 answers so when the bucket is in another region)`,
-  302: REDIRECTS,
-  303: REDIRECTS,
-  307: REDIRECTS,
-  308: REDIRECTS,
-  403: ' (S3 answers so for what is not there, too, unless the bucket may be listed)',
-}
-
-/** Accepts only a well-formed ETag, because it is sent back in `If-None-Match`. */
-export function usableEtag(text: string | null): string | undefined {
-  const isEtag =
-    text !== null && text.length <= MAX_ETAG_CHARS && /^(W\/)?"[\x21\x23-\x7e]*"$/.test(text)
-  return isEtag ? text : undefined
 }
 
 /** Names a source for messages, without query or credentials. */

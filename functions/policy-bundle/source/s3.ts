@@ -1,67 +1,51 @@
-import { awsPartition } from '#functions/adapters/aws-partition.ts'
-import { awsCredentials, type Platform } from '#functions/adapters/ports.ts'
-import { signed } from '#functions/adapters/sigv4.ts'
+import { GetObjectCommand, S3Client } from '@aws-sdk/client-s3'
+import { type AwsService, awsClient, regionIn } from '#functions/adapters/aws/client.ts'
+import { describeAwsError, loadCredentials, statusOf } from '#functions/adapters/aws/errors.ts'
 import type { BundleSource } from '#functions/deployment/config.ts'
-import { toHex, utf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { unavailable } from '../faults.ts'
-import type { FetchContext, StoreRequest } from './types.ts'
+import { unexpectedStatus, usableEtag } from './response.ts'
+import type { FetchContext, Fetched } from './types.ts'
 
-type S3Source = Extract<BundleSource, { kind: 's3' }>
+const S3: AwsService<S3Client> = {
+  id: 'S3',
+  maxResponseBytes: MAX_POLICY_BUNDLE_BYTES,
+  streams: true,
+  create: (config, { endpoint }) =>
+    new S3Client({
+      ...config,
+      // The next refresh is the second try.
+      maxAttempts: 1,
+      // Other stores seldom have a host name for each bucket.
+      forcePathStyle: endpoint !== undefined,
+      // A policy bundle is signed, which proves more than a checksum.
+      responseChecksumValidation: 'WHEN_REQUIRED',
+    }),
+}
 
-/** A GET of an object, signed with the role of the function (needs `s3:GetObject`). Throws `POLICY_BUNDLE_UNAVAILABLE` without credentials or region. */
-export async function s3Request(
-  source: S3Source,
-  { config, platform }: FetchContext,
-): Promise<StoreRequest> {
-  const { env, hash, now = Date.now } = platform
-  const region = source.region ?? config.kms.region ?? regionOf(platform)
+/** Reads a policy bundle from S3 unless it still has this ETag. Needs `s3:GetObject`. */
+export async function readS3(
+  { bucket, key, endpoint, region: named }: Extract<BundleSource, { kind: 's3' }>,
+  etag: string | undefined,
+  { config, platform, signal }: FetchContext,
+): Promise<Fetched> {
+  const region = named ?? config.kms.region ?? regionIn(platform.env)
   if (region === undefined) throw unavailable('no region: set policyBundle.region')
-  const credentials = awsCredentials(env) ?? (await platform.awsCredentials?.())
-  if (credentials === undefined) throw unavailable('no AWS credentials')
-  const { origin, path } = addressOf(source, region)
-  const request = {
-    method: 'GET',
-    host: new URL(origin).host,
-    path,
-    region,
-    service: 's3',
-    headers: { 'x-amz-content-sha256': toHex(hash.sha256(utf8(''))) },
-    body: '',
-  } as const
-  return { url: `${origin}${path}`, headers: signed(request, credentials, hash, now()) }
-}
-
-function regionOf({ env }: Platform): string | undefined {
-  return [env.AWS_REGION, env.AWS_DEFAULT_REGION].find(
-    (name): name is string => typeof name === 'string' && name !== '',
-  )
-}
-
-/**
- * Virtual-hosted style, except for custom endpoints and for bucket names with dots, which S3's
- * wildcard certificate does not cover.
- */
-function addressOf(
-  { bucket, key, endpoint }: S3Source,
-  region: string,
-): { origin: string; path: string } {
-  const object = `/${escaped(key)}`
-  const own = `s3.${region}.${awsPartition(region).domain}`
-  if (endpoint === undefined && !bucket.includes('.')) {
-    return { origin: `https://${bucket}.${own}`, path: object }
+  const client = awsClient(platform, S3, { region, endpoint })
+  await loadCredentials(client)
+  try {
+    const command = new GetObjectCommand({ Bucket: bucket, Key: key, IfNoneMatch: etag })
+    const { Body, ETag, $metadata } = await client.send(command, { abortSignal: signal })
+    const status = $metadata.httpStatusCode ?? 0
+    if (status !== 200 || Body === undefined) throw unexpectedStatus(status)
+    const file = new Uint8Array(await Body.transformToByteArray())
+    return { status: 'found', file, etag: usableEtag(ETag ?? null) }
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) throw thrown
+    const status = statusOf(thrown) ?? 0
+    if (status === 304 && etag !== undefined) return { status: 'unchanged' }
+    if (status >= 300) throw unexpectedStatus(status)
+    throw unavailable(describeAwsError(thrown).reason, thrown)
   }
-  return { origin: endpoint ?? `https://${own}`, path: `/${bucket}${object}` }
-}
-
-/** Encodes a key for SigV4, which escapes more than `encodeURIComponent` does. */
-function escaped(key: string): string {
-  return key
-    .split('/')
-    .map((segment) =>
-      encodeURIComponent(segment).replace(
-        /[!'()*]/g,
-        (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`,
-      ),
-    )
-    .join('/')
 }

@@ -12,9 +12,3 @@ export interface FetchContext {
   platform: Platform
   signal: AbortSignal
 }
-
-/** The URL and headers, possibly signed, of one request for the policy bundle. */
-export interface StoreRequest {
-  url: string
-  headers: Readonly<Record<string, string>>
-}

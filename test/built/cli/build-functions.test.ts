@@ -16,6 +16,10 @@ import { load, policyDocument } from '#test/shared/policy/documents.ts'
 /** A text of each part that few deployments need, as it stands in minified code. */
 const RARE_PARTS = {
   'the KMS client': 'TrentService',
+  'the ECR client': 'AmazonEC2ContainerRegistry',
+  'the S3 client': 'AmazonS3',
+  'the EventBridge client': 'AWSEvents',
+  'the signer of the AWS SDK': 'AWS4-HMAC-SHA256',
   'the client of Vault': 'x-vault-token',
   'Notary Project envelopes': 'io.cncf.notary.signingScheme',
   'transparency logs': 'inclusion promise does not verify',
@@ -140,8 +144,8 @@ describe('compare', () => {
       { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, firstAnswerMs: 140 },
       ['400 KB loaded at the start, at most 400 KB'],
     ],
-    [{ ...fits, name: 'worker', totalBytes: 1_000_000 }, []],
-    [{ ...fits, name: 'worker', totalBytes: 1_001_000 }, ['1001 KB in all, at most 1000 KB']],
+    [{ ...fits, name: 'worker', totalBytes: 3_000_000 }, []],
+    [{ ...fits, name: 'worker', totalBytes: 3_001_000 }, ['3001 KB in all, at most 3000 KB']],
   ])('%j is over budget by %j', (report, over) => {
     expect(compare(report).over).toEqual(over)
   })

@@ -8,6 +8,7 @@ import { DeliveryError, type Sink } from '#functions/events/delivery.ts'
 import { SinkQueue } from '#functions/events/queue.ts'
 import { createSinks } from '#functions/events/sinks.ts'
 import { MAX_QUEUED_EVENTS, SINK_PAUSE_MS } from '#shared/limits/events.ts'
+import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
 import { eventWith, type Received, startSink } from '#test/fakes/sink.ts'
 
 const NOW = Date.parse('2026-11-30T12:00:00Z')
@@ -352,7 +353,7 @@ describe('an EventBridge sink', () => {
     const [{ headers, body } = NOTHING] = server.received
     expect(headers['x-amz-target']).toBe('AWSEvents.PutEvents')
     expect(headers.authorization).toMatch(
-      /^AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE\/20261130\/[a-z0-9-]+\/events\/aws4_request, /,
+      /^AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE\/\d{8}\/[a-z0-9-]+\/events\/aws4_request, /,
     )
     const [entry] = JSON.parse(body).Entries
     expect(entry).toMatchObject({ Source: 'countersign', DetailType: 'Image policy pass' })
@@ -441,9 +442,15 @@ describe('an EventBridge sink', () => {
   })
 
   test.each<[string, object, Platform['env'], string]>([
-    ['without credentials', { region: 'eu-west-1' }, {}, 'no AWS credentials for EventBridge'],
+    [
+      'without credentials',
+      { region: 'eu-west-1' },
+      {},
+      'no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or role',
+    ],
     ['without a region', {}, keys, 'no region for event bus b'],
   ])('%s says so and calls nobody', async (_, fields, env, reason) => {
+    hideAwsCredentials()
     const { platform, server, lines } = await bridge(ok, env)
     const sinks = createSinks(configWith([{ kind: 'eventbridge', bus: 'b', ...fields }]), platform)
     await sinks.deliver([eventWith()])

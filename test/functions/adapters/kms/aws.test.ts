@@ -3,14 +3,13 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type AwsKmsOptions, createAwsKms } from '#functions/adapters/kms/aws.ts'
 import { describeKmsError } from '#functions/adapters/kms/aws-error.ts'
-import { kmsFrom } from '#functions/adapters/ports.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { utf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { KmsKey } from '#shared/ports.ts'
-import { KMS_CLIENTS, kmsContract } from './contract.ts'
+import { kmsContract } from './contract.ts'
 
 const SECRET = 'correct-horse-battery-staple'
 const CREDENTIALS = {
@@ -27,8 +26,8 @@ beforeAll(async () => {
 afterEach(() => kms.fail(undefined))
 afterAll(() => kms.close())
 
-const sdkOf = (options: AwsKmsOptions = {}) =>
-  createAwsKms({ callTimeoutMs: 20_000, credentials: CREDENTIALS, ...options })
+const portOf = (options: AwsKmsOptions = {}) =>
+  createAwsKms({ callTimeoutMs: 20_000, credentials: CREDENTIALS, fetch: nodeFetch, ...options })
 const keyOf = (keyId: string): KmsKey => ({ keyId, region: kms.region, endpoint: kms.url })
 const made = (spec: string, usage: string) => kms.createKey({ spec, usage })
 
@@ -43,12 +42,12 @@ async function faultOf(promise: Promise<unknown>): Promise<string> {
 describe('every implementation of KMS', () => kmsContract(() => kms.url))
 
 describe('createAwsKms', () => {
-  test('takes credentials from a function, and the endpoint of a region from the operator', async () => {
+  test('takes credentials from a function, and the endpoint from the environment', async () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const port = createAwsKms({
       callTimeoutMs: 20_000,
       credentials: async () => CREDENTIALS,
-      endpointFor: (region) => (region === kms.region ? kms.url : undefined),
+      env: { AWS_ENDPOINT_URL_KMS: kms.url },
     })
     const key = { keyId: id, region: kms.region }
     expect((await port.getPublicKey(key, SIGNAL())).keySpec).toBe('ECC_NIST_P256')
@@ -56,7 +55,7 @@ describe('createAwsKms', () => {
 
   test('does not wait for credentials that never come', async () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
-    const port = sdkOf({
+    const port = portOf({
       credentials: () => new Promise(() => {}),
       callTimeoutMs: 50,
       setupMs: 50,
@@ -65,49 +64,6 @@ describe('createAwsKms', () => {
       `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no AWS credentials in time`,
     )
   })
-})
-
-describe('the client of a platform', () => {
-  const LAMBDA = {
-    AWS_LAMBDA_RUNTIME_API: '127.0.0.1:1',
-    AWS_ACCESS_KEY_ID: 'test',
-    AWS_SECRET_ACCESS_KEY: 'test',
-  }
-  const recording = (env: object) => {
-    const asked: string[] = []
-    const fetch = async (url: string) => {
-      asked.push(url)
-      return Response.json({ Mac: 'AAAA' })
-    }
-    return { asked, port: kmsFrom({ env: { ...LAMBDA, ...env }, fetch, hash: nodeHash }) }
-  }
-
-  test.each([
-    ['eu-central-1', 'https://kms.eu-central-1.amazonaws.com/'],
-    ['us-gov-west-1', 'https://kms.us-gov-west-1.amazonaws.com/'],
-    ['cn-north-1', 'https://kms.cn-north-1.amazonaws.com.cn/'],
-  ])('on Lambda asks %s through its fetch', async (region, url) => {
-    const { asked, port } = recording({})
-    await port.generateMac({ keyId: 'alias/a', region }, utf8('a'), SIGNAL())
-    expect(asked).toEqual([url])
-  })
-
-  test.each([
-    ['outside Lambda', { AWS_LAMBDA_RUNTIME_API: undefined }, 'eu-central-1'],
-    ['under a setting of the SDK', { AWS_USE_FIPS_ENDPOINT: 'true' }, 'eu-central-1'],
-    ['for a FIPS region', {}, 'fips-us-east-1'],
-  ])('is the SDK %s', async (_, env, region) => {
-    const { asked, port } = recording(env)
-    const fault = await faultOf(
-      port.generateMac({ ...keyOf('alias/a'), region }, utf8('a'), SIGNAL()),
-    )
-    expect([asked, fault]).toEqual([[], expect.stringMatching(/^KMS_/)])
-  })
-})
-
-describe.each(KMS_CLIENTS)('AWS KMS %s', (_, create) => {
-  const portOf = ({ callTimeoutMs = 20_000 } = {}) =>
-    create({ callTimeoutMs, credentials: CREDENTIALS })
 
   test('tells a right signature of a digest from a wrong one', async () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')

@@ -1,28 +1,14 @@
 import { createPublicKey, verify } from 'node:crypto'
 import { type CreateKeyCommandInput, KMS, type SigningAlgorithmSpec } from '@aws-sdk/client-kms'
-import { describe, expect, onTestFinished, test } from 'vitest'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { createAwsKms } from '#functions/adapters/kms/aws.ts'
-import { createDirectKms, type DirectKmsOptions } from '#functions/adapters/kms/aws-direct.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { utf8 } from '#shared/bytes.ts'
-import type { KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 
 const REGION = 'eu-central-1'
 const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
 const never = () => new AbortController().signal
-
-type Create = (options: Pick<DirectKmsOptions, 'credentials' | 'callTimeoutMs'>) => KmsPort
-
-/** Both clients must give the same results and the same messages. */
-export const KMS_CLIENTS: [string, Create][] = [
-  ['with the SDK', createAwsKms],
-  [
-    'without the SDK',
-    (options) => createDirectKms({ ...options, fetch: nodeFetch, hash: nodeHash, now: Date.now }),
-  ],
-]
 
 const SIGNING_KEYS = [
   { spec: 'ECC_NIST_P256', algorithm: 'ECDSA_SHA_256', name: 'ECDSA P-256' },
@@ -37,12 +23,7 @@ const SIGNING_KEYS = [
  * API alone, so the same tests run on our emulator and on moto. Digests are left out, as moto takes every message as raw.
  */
 export function kmsContract(endpoint: () => string): void {
-  describe.each(KMS_CLIENTS)('%s', (_, create) => {
-    contractOf(create({ callTimeoutMs: 20_000, credentials }), endpoint)
-  })
-}
-
-function contractOf(port: KmsPort, endpoint: () => string): void {
+  const port = createAwsKms({ callTimeoutMs: 20_000, credentials, fetch: nodeFetch })
   const keyOf = (keyId: string) => ({ keyId, region: REGION, endpoint: endpoint() })
   const referenceOf = (keyId: string) => `awskms://${new URL(endpoint()).host}/${keyId}`
   const keys = () => createKmsKeys({ port, now: Date.now, region: REGION, endpoints: [endpoint()] })

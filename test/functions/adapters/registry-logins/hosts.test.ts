@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { amazonLogin } from '#functions/adapters/registry-credentials/amazon.ts'
 import {
-  ecrEndpoint,
+  ecrApi,
   isHostOf,
   type LoginProvider,
 } from '#functions/adapters/registry-credentials/hosts.ts'
@@ -57,7 +58,7 @@ describe('the host of a registry', () => {
 
   test.each([
     ['dkr.ecr.eu-central-1.amazonaws.com', 'api.ecr.eu-central-1.amazonaws.com'],
-    ['dkr.ecr-fips.us-gov-west-1.amazonaws.com', 'ecr-fips.us-gov-west-1.amazonaws.com'],
+    ['dkr.ecr-fips.us-gov-west-1.amazonaws.com', 'api.ecr-fips.us-gov-west-1.amazonaws.com'],
     ['dkr-ecr.us-west-2.on.aws', 'ecr.us-west-2.api.aws'],
     ['dkr-ecr-fips.us-gov-east-1.on.aws', 'ecr-fips.us-gov-east-1.api.aws'],
     ['dkr.ecr.cn-north-1.amazonaws.com.cn', 'api.ecr.cn-north-1.amazonaws.com.cn'],
@@ -84,9 +85,16 @@ describe('the host of a registry', () => {
     ['dkr-ecr.us-isof-east-1.on.aws.hci.ic.gov', 'ecr.us-isof-east-1.api.aws.hci.ic.gov'],
     ['dkr.ecr.eu-isoe-west-1.cloud.adc-e.uk', 'api.ecr.eu-isoe-west-1.cloud.adc-e.uk'],
     ['dkr-ecr.eu-isoe-west-1.on.cloud-aws.adc-e.uk', 'ecr.eu-isoe-west-1.api.cloud-aws.adc-e.uk'],
-  ])('of ECR, %s, has its login from %s', (name, host) => {
-    const region = /\.([a-z-]+-\d)\./.exec(name)?.[1]
-    expect(ecrEndpoint(`111122223333.${name}`)).toEqual({ host, region, service: 'ecr' })
+  ])('of ECR, %s, has its login from %s', async (name, host) => {
+    const api = ecrApi(`111122223333.${name}`) ?? expect.unreachable()
+    const asked: string[] = []
+    const fetch = async (url: string) => {
+      asked.push(url)
+      return new Response(null, { status: 403 })
+    }
+    const platform = { credentials: { accessKeyId: 'test', secretAccessKey: 'test' }, fetch }
+    await expect(amazonLogin(api, platform, new AbortController().signal)).rejects.toThrow('403')
+    expect(asked).toEqual([`https://${host}/`])
   })
 
   test.each([
@@ -101,6 +109,6 @@ describe('the host of a registry', () => {
     // Anyone can have a bucket of this name.
     'dkr.ecr.s3-us-west-2.amazonaws.com',
   ])('is not of ECR where region and domain do not fit: %s', (name) => {
-    expect(ecrEndpoint(`111122223333.${name}`)).toBeUndefined()
+    expect(ecrApi(`111122223333.${name}`)).toBeUndefined()
   })
 })

@@ -4,6 +4,8 @@ import {
   LOGIN_SLACK_MS,
   MAX_REGISTRY_TOKEN_TTL_MS,
 } from '#shared/limits/registry.ts'
+import type { FetchInit } from '#shared/ports.ts'
+import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
 import {
   ALL,
   AMAZON,
@@ -45,7 +47,7 @@ const REGISTRIES = [
     name: 'ECR by FIPS 140',
     host: '111122223333.dkr.ecr-fips.us-gov-west-1.amazonaws.com',
     entry: AMAZON,
-    asks: ['ecr-fips.us-gov-west-1.amazonaws.com/'],
+    asks: ['api.ecr-fips.us-gov-west-1.amazonaws.com/'],
     auth: ({ ecr }: Internet['clouds']['logins']) =>
       ({ kind: 'basic', username: 'AWS', password: ecr }) as const,
   },
@@ -125,19 +127,13 @@ describe('a provider', () => {
     expect(internet.clouds.requests[0]?.headers).not.toHaveProperty('x-amz-security-token')
   })
 
-  test('takes the AWS credentials of the platform where the environment has none', async () => {
+  test('says how to get AWS credentials where there are none', async () => {
+    hideAwsCredentials()
     const internet = await startInternet()
     const { AWS_ACCESS_KEY_ID: _, ...env } = ENV
-    await internet.registry(ECR, {
-      kind: 'basic',
-      username: 'AWS',
-      password: internet.clouds.logins.ecr,
-    })
-    const platform = { awsCredentials: async () => AWS }
-    const credentials = [AMAZON]
-    expect(await pull(internet.client({ credentials }, { env, platform }), ECR)).toBe('ok')
-    expect(await pull(internet.client({ credentials }, { env }), ECR)).toBe(
-      'CONFIG_INVALID: no AWS credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set',
+    await internet.registry(ECR)
+    expect(await pull(internet.client({ credentials: [AMAZON] }, { env }), ECR)).toBe(
+      'CONFIG_INVALID: ECR GetAuthorizationToken in eu-central-1: no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or role',
     )
   })
 
@@ -263,7 +259,7 @@ describe('a login of a provider', () => {
 })
 
 describe('a provider that gives no login', () => {
-  test.each<{ name: string; fault: object; code: string; tries?: number }>([
+  test.each<{ name: string; fault: object; code: string; tries?: number; only?: string[] }>([
     { name: 'says no', fault: { status: 401 }, code: 'REGISTRY_UNAUTHORIZED' },
     { name: 'forbids', fault: { status: 403 }, code: 'REGISTRY_UNAUTHORIZED' },
     { name: 'is not there', fault: { status: 404 }, code: 'REGISTRY_UNAUTHORIZED' },
@@ -277,11 +273,14 @@ describe('a provider that gives no login', () => {
       name: 'throttles as AWS does',
       fault: { status: 400, body: '{"__type":"com.amazon.coral#ThrottlingException"}' },
       code: 'REGISTRY_THROTTLED',
+      tries: 2,
+      only: [ECR],
     },
     {
       name: 'asks to come back as OAuth does',
       fault: { status: 400, body: '{"error":"temporarily_unavailable"}' },
       code: 'REGISTRY_THROTTLED',
+      only: ['gcr.io', 'shop.azurecr.io'],
     },
     { name: 'fails', fault: { status: 500 }, code: 'REGISTRY_UNREACHABLE', tries: 2 },
     { name: 'answers HTML', fault: { status: 200, body: '<p>' }, code: 'REGISTRY_UNREACHABLE' },
@@ -312,9 +311,10 @@ describe('a provider that gives no login', () => {
       tries: 2,
     },
     { name: 'never ends', fault: { kind: 'endless' }, code: 'REGISTRY_UNAUTHORIZED' },
-  ])('because it $name: the registry is not asked without one', async ({ fault, code, tries }) => {
+  ])('because it $name: the registry is not asked without one', async (row) => {
+    const { fault, code, tries, only = [ECR, 'gcr.io', 'shop.azurecr.io'] } = row
     for (const { host, entry, auth } of REGISTRIES) {
-      if (![ECR, 'gcr.io', 'shop.azurecr.io'].includes(host)) continue
+      if (!only.includes(host)) continue
       const internet = await startInternet()
       const registry = await internet.registry(host, auth(internet.clouds.logins))
       internet.clouds.faults.add({ kind: 'status', ...fault } as never)
@@ -346,12 +346,19 @@ describe('a provider that gives no login', () => {
     )
   })
 
-  test('because the clock of the function is wrong', async () => {
+  test('because the clock of the function is wrong: the second try goes by that of ECR', async () => {
     const internet = await startInternet()
-    await internet.registry(ECR)
-    const platform = { now: () => START - 600_000 }
-    const client = internet.client({ credentials: [AMAZON] }, { platform })
+    const date = new Date(Date.now() + 3_600_000).toUTCString()
+    const signedAt: number[] = []
+    const fetch = async (_: string, { headers }: FetchInit) => {
+      const text = String(headers?.['x-amz-date']).replace(/(....)(..)(..T..)(..)/, '$1-$2-$3:$4:')
+      signedAt.push(Date.parse(text))
+      const body = { __type: 'InvalidSignatureException' }
+      return Response.json(body, { status: 400, headers: { date } })
+    }
+    const client = internet.client({ credentials: [AMAZON] }, { platform: { fetch } })
     expect(await pull(client, ECR)).toMatch(/answered 400 InvalidSignatureException$/)
+    expect(signedAt.map((time) => time > Date.parse(date) - 300_000)).toEqual([false, true])
   })
 
   test.each([
@@ -460,6 +467,7 @@ describe('ECR Public', () => {
     { name: 'there are no AWS credentials', env: { SEAL: ENV.SEAL }, reason: 'no AWS credentials' },
   ])('is read anonymously when $name, which is logged once', async ({ fault, env, reason }) => {
     const internet = await startInternet()
+    hideAwsCredentials()
     await internet.registry(host, { kind: 'bearer', username: 'AWS', anonymousPull: true })
     if (fault) internet.clouds.faults.add({ kind: 'status', ...fault })
     const lines: object[] = []

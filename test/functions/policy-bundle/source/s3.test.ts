@@ -3,8 +3,8 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { BundleSource } from '#functions/deployment/config.ts'
 import { fetchBundle } from '#functions/policy-bundle/source/fetch.ts'
-import { s3Request } from '#functions/policy-bundle/source/s3.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
+import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { configWith, NOW, newKey } from '../setup.ts'
 
@@ -35,6 +35,18 @@ const source = (members: Partial<S3Source> = {}): S3Source => ({
   key: 'bundles/prod.json',
   ...members,
 })
+
+/** The request for an object, which goes nowhere. */
+async function requestFor(from: S3Source) {
+  const sent: { url: string; authorization: string | undefined }[] = []
+  const context = contextWith()
+  context.platform.fetch = async (url, { headers }) => {
+    sent.push({ url, authorization: headers?.authorization })
+    return new Response('content')
+  }
+  await fetchBundle({ source: from }, undefined, context)
+  return sent[0]
+}
 
 describe('an object in S3', () => {
   test.each<[string, Partial<S3Source>, string]>([
@@ -69,20 +81,19 @@ describe('an object in S3', () => {
       'https://policies.s3.eu-west-1.amazonaws.com/a%21b%2Ac%28d%29%27~/e',
     ],
   ])('%s', async (_, members, url) => {
-    expect((await s3Request(source(members), contextWith())).url).toBe(url)
+    expect((await requestFor(source(members)))?.url).toBe(`${url}?x-id=GetObject`)
   })
 
   test('in R2 is signed for the region auto', async () => {
     const r2 = source({ region: 'auto', endpoint: 'https://r2.example' })
-    const { headers } = await s3Request(r2, contextWith())
-    expect(headers?.authorization).toContain('/auto/s3/aws4_request')
+    expect((await requestFor(r2))?.authorization).toContain('/auto/s3/aws4_request')
   })
 
   test.each<[string, Platform['env'], string]>([
     [
       'credentials',
       { AWS_REGION: 'eu-west-1' },
-      's3://policies/bundles/prod.json: no AWS credentials',
+      's3://policies/bundles/prod.json: no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or role',
     ],
     [
       'a region',
@@ -90,6 +101,7 @@ describe('an object in S3', () => {
       's3://policies/bundles/prod.json: no region: set policyBundle.region',
     ],
   ])('cannot be read without %s', async (_, env, message) => {
+    hideAwsCredentials()
     await expect(fetchBundle({ source: source() }, undefined, contextWith(env))).rejects.toThrow(
       expect.objectContaining({ code: 'POLICY_BUNDLE_UNAVAILABLE', message }),
     )
@@ -99,7 +111,7 @@ describe('an object in S3', () => {
 describe('a store that checks signatures', () => {
   let store: ObjectStore
   beforeEach(async () => {
-    store = await startObjects({ reader: { ...READER, region: 'eu-west-1' }, now: () => NOW })
+    store = await startObjects({ reader: { ...READER, region: 'eu-west-1' } })
   })
   afterEach(() => store.close())
   const at = (members: Partial<S3Source> = {}) => ({

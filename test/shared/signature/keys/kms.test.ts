@@ -481,7 +481,7 @@ describe('an image signed with a key in KMS', () => {
     const port = createAwsKms({
       callTimeoutMs: 20_000,
       credentials: CREDENTIALS,
-      endpointFor: () => kms.url,
+      env: { AWS_ENDPOINT_URL_KMS: kms.url },
     })
     for (const text of [reference(of(arn)), `awskms:///${of(arn)}`]) {
       const attestor = await createCosignKeyAttestor({ name: 'release', kms: text })
@@ -529,7 +529,7 @@ describe('an image signed with a key in KMS', () => {
     const port = createAwsKms({
       callTimeoutMs: 20_000,
       credentials: CREDENTIALS,
-      endpointFor: (region) => (region === far ? elsewhere.url : kms.url),
+      fetch: (url, init) => fetch(url.includes(`.${far}.`) ? elsewhere.url : kms.url, init),
     })
     const farKey = () =>
       elsewhere.createKey({ spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY', multiRegion: true })

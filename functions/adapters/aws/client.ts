@@ -1,0 +1,143 @@
+import { Cache } from '#shared/cache.ts'
+import { MAX_AWS_CLIENTS } from '#shared/limits/aws.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { createRequestHandler, type ResponseRules } from './transport.ts'
+
+type EnvVars = Readonly<Record<string, unknown>>
+
+/** Long-lived or session credentials of AWS. */
+export interface AwsCredentials {
+  accessKeyId: string
+  secretAccessKey: string
+  sessionToken?: string
+}
+
+/** What AWS's clients need of a Platform. */
+export interface AwsPlatform {
+  env?: EnvVars
+  /** The global one when absent. */
+  fetch?: FetchPort
+  /** Used instead of those in `env`. */
+  credentials?: AwsCredentials | (() => Promise<AwsCredentials>)
+}
+
+/** Where a client calls. */
+export interface AwsTarget {
+  region: string
+  /** An endpoint that the config names. It wins over all of AWS's endpoint settings. */
+  endpoint?: string | undefined
+  /** Asks for the FIPS endpoint, also without `AWS_USE_FIPS_ENDPOINT`. */
+  fips?: boolean
+  /** Asks for the dual-stack endpoint, also without `AWS_USE_DUALSTACK_ENDPOINT`. */
+  dualStack?: boolean
+}
+
+/** One service of AWS, and how its client is made. */
+export interface AwsService<Client> extends ResponseRules {
+  /** As in `AWS_ENDPOINT_URL_<id>`. */
+  id: string
+  create(config: ClientConfig, target: AwsTarget): Client
+}
+
+interface EndpointConfig {
+  endpoint?: string
+  useFipsEndpoint?: boolean
+  useDualstackEndpoint?: boolean
+}
+
+type ClientConfig = EndpointConfig &
+  Pick<AwsPlatform, 'credentials'> & {
+    region: string
+    requestHandler: ReturnType<typeof createRequestHandler>
+  }
+
+/** What the clients of all services have. */
+interface SdkClient {
+  config: { credentials: () => Promise<AwsCredentials> }
+}
+
+const clients = new WeakMap<AwsPlatform, Cache<SdkClient>>()
+
+/**
+ * The SDK's client for a service and region, kept as long as the platform. Without keys in the
+ * environment it uses the SDK's default provider chain. That asks the STS of the environment's
+ * region, which a private network may be limited to, or else the STS of the service's region.
+ */
+export function awsClient<Client extends SdkClient>(
+  platform: AwsPlatform,
+  service: AwsService<Client>,
+  target: AwsTarget,
+): Client {
+  const { env = {}, credentials = credentialsIn(env) } = platform
+  const { region, endpoint, fips, dualStack } = target
+  const client = keep(platform, [service.id, region, endpoint, fips, dualStack], () => {
+    const requestHandler = createRequestHandler(
+      platform.fetch ?? ((url, init) => fetch(url, init)),
+      service,
+    )
+    // The chain is borrowed from a client, as a Worker's bundle cannot import it. All services share
+    // it, and it holds a role's credentials until they expire.
+    const sts = { region: regionIn(env) ?? region }
+    const defaultChain = () =>
+      keep(platform, ['credentials', sts.region], () =>
+        service.create({ ...sts, requestHandler }, sts),
+      ).config.credentials
+    const config = { region, requestHandler, ...endpointConfig(env, service.id, target) }
+    return service.create({ ...config, credentials: credentials ?? defaultChain() }, target)
+  })
+  // The key starts with the service, so what it finds is of that service's type.
+  return client as Client
+}
+
+function keep(platform: AwsPlatform, key: readonly unknown[], create: () => SdkClient): SdkClient {
+  const kept = clients.get(platform) ?? new Cache<SdkClient>(MAX_AWS_CLIENTS)
+  clients.set(platform, kept)
+  const name = JSON.stringify(key)
+  const client = kept.get(name, 0) ?? create()
+  kept.set(name, client, Number.POSITIVE_INFINITY)
+  return client
+}
+
+/** The region that the environment names, if any. */
+export function regionIn(env: EnvVars): string | undefined {
+  return variable(env, 'AWS_REGION') ?? variable(env, 'AWS_DEFAULT_REGION')
+}
+
+function credentialsIn(env: EnvVars): AwsCredentials | undefined {
+  const accessKeyId = variable(env, 'AWS_ACCESS_KEY_ID')
+  const secretAccessKey = variable(env, 'AWS_SECRET_ACCESS_KEY')
+  const sessionToken = variable(env, 'AWS_SESSION_TOKEN')
+  if (accessKeyId === undefined || secretAccessKey === undefined) return undefined
+  return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) }
+}
+
+/**
+ * The SDK finds these settings in the variables of a process, but not in the bindings of a Worker.
+ * What is left out here it looks up itself, also in AWS's config file.
+ */
+function endpointConfig(env: EnvVars, id: string, target: AwsTarget): EndpointConfig {
+  if (target.endpoint !== undefined) {
+    // The SDK refuses an endpoint together with either setting.
+    return { endpoint: target.endpoint, useFipsEndpoint: false, useDualstackEndpoint: false }
+  }
+  const endpoint = isTrue(env, 'AWS_IGNORE_CONFIGURED_ENDPOINT_URLS')
+    ? undefined
+    : (variable(env, `AWS_ENDPOINT_URL_${id}`) ?? variable(env, 'AWS_ENDPOINT_URL'))
+  const { fips, dualStack } = endpoint === undefined ? target : {}
+  return {
+    ...(endpoint !== undefined && env !== globalThis.process?.env && { endpoint }),
+    ...((fips || isTrue(env, 'AWS_USE_FIPS_ENDPOINT')) && { useFipsEndpoint: true }),
+    ...((dualStack || isTrue(env, 'AWS_USE_DUALSTACK_ENDPOINT')) && { useDualstackEndpoint: true }),
+  }
+}
+
+/** An empty variable counts as absent, as it does in the SDK: CI actions unset keys that way. */
+function variable(env: EnvVars, name: string): string | undefined {
+  const value = env[name]
+  return typeof value === 'string' && value !== '' ? value : undefined
+}
+
+/** A Worker's `vars` may hold a JSON boolean. */
+function isTrue(env: EnvVars, name: string): boolean {
+  return env[name] === 'true' || env[name] === true
+}

@@ -1,0 +1,25 @@
+import type { AdmissionError } from '#shared/errors.ts'
+import { MAX_ETAG_CHARS } from '#shared/limits/policy-bundle.ts'
+import { unavailable } from '../faults.ts'
+
+const REDIRECTS = '; redirects are not followed'
+const HINTS: Readonly<Record<number, string>> = {
+  301: `${REDIRECTS} (S3 answers so when the bucket is in another region)`,
+  302: REDIRECTS,
+  303: REDIRECTS,
+  307: REDIRECTS,
+  308: REDIRECTS,
+  403: ' (S3 answers so for what is not there, too, unless the bucket may be listed)',
+}
+
+/** The error for a response that has no policy bundle. */
+export function unexpectedStatus(status: number): AdmissionError {
+  return unavailable(`answered ${status}${HINTS[status] ?? ''}`)
+}
+
+/** Accepts only a well-formed ETag, because it is sent back in `If-None-Match`. */
+export function usableEtag(text: string | null): string | undefined {
+  const isEtag =
+    text !== null && text.length <= MAX_ETAG_CHARS && /^(W\/)?"[\x21\x23-\x7e]*"$/.test(text)
+  return isEtag ? text : undefined
+}
