@@ -51,6 +51,8 @@ export function getOwn(object: { [key: string]: JsonValue }, key: string): JsonV
 
 /** Sets an own, ordinary member whatever its name; a plain assignment to `__proto__` would set the prototype. */
 export function setOwn(object: { [key: string]: JsonValue }, key: string, value: JsonValue): void {
+  const first = key.charCodeAt(0)
+  if (first >= ZERO && first <= NINE) makeSparse(object)
   if (key !== '__proto__') object[key] = value
   else {
     Object.defineProperty(object, key, {
@@ -60,6 +62,19 @@ export function setOwn(object: { [key: string]: JsonValue }, key: string, value:
       configurable: true,
     })
   }
+}
+
+/** V8 never keeps the numeric keys of an object in an array once it has had an index this large. */
+const SPARSE_INDEX = 2 ** 30
+
+/**
+ * Makes V8 keep the object's numeric keys in a table. It would give `{"999":0}` an array of 12 KB,
+ * so that a small answer of a registry or a cluster could use up the heap.
+ */
+function makeSparse(object: { [key: string]: JsonValue }): void {
+  if (Object.hasOwn(object, SPARSE_INDEX)) return
+  object[SPARSE_INDEX] = null
+  delete object[SPARSE_INDEX]
 }
 
 /** Deep equality of JSON values; the order of members does not count, `1` and `1.0` differ. */

@@ -17,6 +17,7 @@ import {
   stringifyJson,
 } from '#shared/json.ts'
 import { MAX_JSON_DEPTH } from '#shared/limits/documents.ts'
+import { arrayOf, JSON_SHAPES } from '#test/fakes/json-shapes.ts'
 
 /** Message of the `JSON_INVALID` that a function throws. */
 function refusal(run: () => unknown): string {
@@ -413,3 +414,22 @@ function jsonValue(): fc.Arbitrary<JsonValue> {
     ),
   })).value
 }
+
+describe('keys that are numbers', () => {
+  test.each(['numeric keys', 'rising numeric keys'])(
+    '%s take memory by the length of the text, when parsed exactly and when copied',
+    (name) => {
+      const text = arrayOf(JSON_SHAPES[name]!, 200_000, true)
+      const before = process.memoryUsage().heapUsed
+      const value = parseJson(text)
+      const copy = copyJson(value)
+      expect((process.memoryUsage().heapUsed - before) / text.length).toBeLessThan(400)
+      expect(copy).toEqual(value)
+    },
+  )
+
+  test('keep their values, however large they are', () => {
+    const text = '{"7":1.0,"999":2,"1073741824":3}'
+    expect(stringifyJson(parseJson('{"1073741824":3,"7":1.0,"999":2}'))).toBe(text)
+  })
+})
