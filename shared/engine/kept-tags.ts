@@ -5,11 +5,15 @@ import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
+import type { IncomingSeal } from '../seal/incoming.ts'
 import type { Fact } from '../seal/types.ts'
+import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
+import { ofAllWebhooks } from './existing/unchanged.ts'
 import type { CallLedger } from './host-calls/ledger.ts'
 import type { EngineRun } from './isolate.ts'
 import { withPinningFailures } from './messages/explain.ts'
+import { canCarrySeal } from './on-missing.ts'
 import {
   groupByTag,
   type Pin,
@@ -64,15 +68,17 @@ export async function evaluateAsPinned(
   applied: Pick<Applied, 'policies' | 'exemptions'>,
   view: RequestView,
   run: EngineRun,
-  { facts, ledger }: { facts: FactSet; ledger: CallLedger },
+  { seal, ledger }: { seal: IncomingSeal; ledger: CallLedger },
 ): Promise<{ findings: Finding[]; view: RequestView }> {
   const { policies, exemptions } = applied
   const { inquiry } = run
   const keeping = await selectKeepingTags(policies, view, run)
   const pins = planPins({ policies: keeping, exemptions }, view, keeping)
-  const sealed = readSealedDigests(facts)
+  const sealed = readSealedDigests(seal.facts)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
-  const { digests, failures } = await resolvePins(unsealed, inquiry)
+  const hasSeal = seal.opened !== undefined && canCarrySeal(view.request)
+  const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
+  const { digests, failures } = await resolvePins([...unsealed, ...elsewhere], inquiry)
   const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
   const demanding = selectDemandingDigests(policies, keeping)
   const others = policies.filter((each) => !demanding.includes(each))
@@ -82,6 +88,24 @@ export async function evaluateAsPinned(
     ...(await evaluateAll(demanding, view, options)),
   ]
   return { findings, view: pinnedView }
+}
+
+/**
+ * Finds the policies of other webhooks that pin what none of this one does. Without a seal, as with
+ * `kubectl debug` or while the key service is down, nothing else tells that those tags get digests.
+ */
+async function planPinsOfOtherWebhooks(
+  pins: readonly Pin[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<Pin[]> {
+  const resolved = groupByTag(pins)
+  const tags = new Set(pins.map(({ image }) => image).filter((image) => !resolved.has(image)))
+  if (tags.size === 0) return []
+  const all = await ofAllWebhooks(view.request, run)
+  const pinning = all.filter(({ policy }) => policy.mutateDigest)
+  const applied = await applyPolicies(pinning, view, run)
+  return planPins(applied, view, applied.policies).filter(({ image }) => tags.has(image))
 }
 
 /**

@@ -95,21 +95,21 @@ interface Evaluation {
 async function evaluatePolicies(
   { policies, exemptions, findings: settled, skipped, isNew, needsSeal }: Matched,
   sent: RequestView,
-  { facts }: IncomingSeal,
+  seal: IncomingSeal,
   run: EngineRun,
 ): Promise<Evaluation> {
   const { call, inquiry } = run
-  const ledger = new CallLedger(facts, {
+  const ledger = new CallLedger(seal.facts, {
     isSealed: (image) => needsSeal && canBeSealed(image, sent),
   })
   const mayKeepTags = call.pin !== undefined && isNew && isPatchable(sent.request)
   const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) => {
     if (mayKeepTags)
-      return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { facts, ledger })
+      return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, ledger })
     const options = { ledger, inquiry, exemptions: some.exemptions }
     return { findings: await evaluateAll(some.policies, sent, options), view: sent }
   }
-  const missing = needsSeal ? failUnevaluated(policies, facts) : []
+  const missing = needsSeal ? failUnevaluated(policies, seal.facts) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const { findings, view } = await evaluate({ policies: covered, exemptions })
   if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, ledger))) {

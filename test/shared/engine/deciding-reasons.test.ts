@@ -81,17 +81,23 @@ test.each<{
   const attestors: KeyName[] = ['release', 'audit', 'other']
   const engine = await world.engine([policyText(world.keys, { attestors, validations })])
   const images = row.images.map((name) => `${world.registry.host}/${name}:1.0`)
-  const { mutated, validated } = await admit(engine, podWith(images))
   const nameOf = (image = '') => /\/(\w+):1\.0/.exec(image)?.[1]
-  const logged = [mutated, validated].map(({ record }) =>
-    (record!.reasons as { image: string; attestor: string }[]).map(
-      ({ image, attestor }) => `${nameOf(image)} ${attestor}`,
-    ),
-  )
-  const warned = validated.warnings.map((text) => {
-    const [, attestor, image] = /\(attestor (\w+), image (\S+)\)$/.exec(text) ?? []
-    return `${nameOf(image)} ${attestor}`
-  })
-  expect(validated.allowed).toBe(false)
-  expect([warned, ...logged]).toEqual([row.blamed, row.blamed, row.blamed])
+  // Audit mode and `pin: pods` leave the tags in the object, and judge their digests.
+  for (const call of [{}, { pin: 'nothing' }] as const) {
+    const { mutated, validated } = await admit(engine, podWith(images), {
+      mutate: call,
+      validate: call,
+    })
+    const logged = [mutated, validated].map(({ record }) =>
+      (record!.reasons as { image: string; attestor: string }[]).map(
+        ({ image, attestor }) => `${nameOf(image)} ${attestor}`,
+      ),
+    )
+    const warned = validated.warnings.map((text) => {
+      const [, attestor, image] = /\(attestor (\w+), image (\S+)\)$/.exec(text) ?? []
+      return `${nameOf(image)} ${attestor}`
+    })
+    expect(validated.allowed).toBe(false)
+    expect([warned, ...logged]).toEqual([row.blamed, row.blamed, row.blamed])
+  }
 })

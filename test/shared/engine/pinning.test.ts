@@ -30,6 +30,7 @@ afterAll(() => world.close())
 beforeEach(() => world.reset())
 
 const UNSIGNED = 'every image must be signed'
+const DIGESTS_ONLY = '  validationConfigurations: {mutateDigest: false}'
 const VOLUMES = 'object.spec.?volumes.orValue([]).filter(v, has(v.image)).map(v, v.image.reference)'
 
 /** A policy about Pods and, by autogen, their controllers, unless it names another resource. */
@@ -369,7 +370,6 @@ describe.each(['verify', 'deny'] as const)(
   (onMissing) => {
     const engineFor = (texts: string[]) =>
       world.engine(texts, { outcomes: { onMissing, lifetimeMs: 120_000 } })
-    const DIGESTS_ONLY = '  validationConfigurations: {mutateDigest: false}'
 
     describe.each([
       { pin: 'pods', kind: 'Deployment' },
@@ -468,6 +468,26 @@ describe.each(['verify', 'deny'] as const)(
     })
   },
 )
+
+describe.each([
+  { pin: 'pods', kind: 'Deployment' },
+  { pin: 'nothing', kind: 'Pod' },
+] as const)('without a seal, a tag in a $kind with pin: $pin', ({ pin, kind }) => {
+  const never = `  matchConditions: [{name: ns, expression: "request.namespace == 'other'"}]`
+
+  test.each([
+    { name: 'pins it', spec: '', isDown: false, says: 'admitted' },
+    { name: 'skips it', spec: never, isDown: false, says: 'does not have a digest' },
+    { name: 'cannot resolve it', spec: '', isDown: true, says: 'does not have a digest' },
+  ])("is judged as in enforcement if another webhook's policy $name", async (row) => {
+    const texts = [policy({ spec: row.spec }), policy({ name: 'digests', spec: DIGESTS_ONLY })]
+    const engine = await world.engine(texts)
+    if (row.isDown) world.registry.faults.add({ kind: 'down' })
+    const request = requestFor(workload(kind, signed.tagged))
+    const call = callFor({ pin, policies: ['digests'] })
+    expect(said(await engine.validate(request, call))).toContain(row.says)
+  })
+})
 
 test.each([
   { name: 'a signed tag passes', image: () => signed.tagged, isDown: false, says: 'admitted' },
