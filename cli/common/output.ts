@@ -2,11 +2,13 @@ import { Option } from 'commander'
 import { AdmissionError, type Fault } from '#shared/errors.ts'
 import { type ExitCode, FORMATS, type Format, type Io } from './io.ts'
 import { kubernetesYaml } from './kubernetes-yaml.ts'
-import { escapeOutput } from './terminal.ts'
+import { escapeOutput, escapePlain, mayForgeColors, withoutColors } from './terminal.ts'
 
 /** Prints data as JSON or YAML, or what `text` gives. JSON and YAML hold the same members, in the same order. */
 export function print(io: Io, format: Format, data: unknown, text: () => string): void {
-  io.out(escapeOutput(io, rendered(format, data, text)))
+  const lines = rendered(format, data, text)
+  const isPlain = format === 'text' && mayForgeColors(io, data)
+  io.out(isPlain ? escapePlain(withoutColors(lines)) : escapeOutput(io, lines))
 }
 
 function rendered(format: Format, data: unknown, text: () => string): string {
@@ -23,13 +25,13 @@ function rendered(format: Format, data: unknown, text: () => string): string {
 /** Prints an error on one line, then its faults with their locations. Returns exit code 2. */
 export function printError(io: Io, command: string, thrown: unknown): ExitCode {
   const faults = thrown instanceof AdmissionError ? faultList(thrown.faults) : ''
-  io.err(escapeOutput(io, `${command}: ${errorText(thrown)}\n${faults}`))
+  io.err(escapePlain(`${command}: ${errorText(thrown)}\n${faults}`))
   return 2
 }
 
 /** Faults one a line: `file:line:column  message`. */
 export function faultList(faults: readonly Fault[]): string {
-  return faults.map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`).join('')
+  return escapePlain(faults.map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`).join(''))
 }
 
 function errorText(thrown: unknown): string {

@@ -1,3 +1,4 @@
+import picocolors from 'picocolors'
 import { withoutCommands } from '#shared/ci-commands.ts'
 import type { Io } from './io.ts'
 
@@ -26,4 +27,32 @@ export function forTerminal(text: string, hasColors = true): string {
  */
 export function escapeOutput({ colors }: Pick<Io, 'colors'>, lines: string): string {
   return withoutCommands(forTerminal(lines, colors.isColorSupported))
+}
+
+/** Escapes lines in which the program has no colours of its own, so that none is let through. */
+export function escapePlain(lines: string): string {
+  return withoutCommands(forTerminal(lines, false))
+}
+
+/**
+ * True if a text about the data has to do without colours: once it is finished, a colour code from a
+ * registry or a file looks like one of the program's own.
+ */
+export function mayForgeColors({ colors }: Pick<Io, 'colors'>, data: unknown): boolean {
+  return colors.isColorSupported && hasEscapeCharacter(data)
+}
+
+function hasEscapeCharacter(data: unknown): boolean {
+  if (typeof data === 'string') return data.includes('\u001b')
+  return typeof data === 'object' && data !== null && Object.values(data).some(hasEscapeCharacter)
+}
+
+/** The streams for a text about the data: without colours if the data could forge them. */
+export function ioFor(io: Io, data: unknown): Io {
+  return mayForgeColors(io, data) ? { ...io, colors: picocolors.createColors(false) } : io
+}
+
+/** Removes the colour codes that the program uses, whoever wrote them. */
+export function withoutColors(text: string): string {
+  return text.replaceAll(new RegExp(COLOR_SEQUENCE, 'gu'), '')
 }

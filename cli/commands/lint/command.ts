@@ -4,6 +4,7 @@ import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { count } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { escapeOutput, ioFor } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import type { Diagnostic, LintResult } from './diagnostics.ts'
 import { lintPaths } from './paths.ts'
@@ -52,7 +53,8 @@ async function lint(
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const counts = { errors, warnings: diagnostics.length - errors }
   // The report is the documents, so diagnostics go to standard error.
-  if (output === 'yaml') io.err(lines(io, diagnostics, result))
+  const shown = ioFor(io, diagnostics)
+  if (output === 'yaml') io.err(escapeOutput(shown, lines(shown, diagnostics, result)))
   const report = (to: Io): string => {
     switch (output) {
       case 'json':
@@ -67,7 +69,7 @@ async function lint(
   }
   const inputs = [...result.files.map(({ file }) => file), ...(config ? [config] : [])]
   await refuseOverwrite(outputFile ? [outputFile] : [], inputs)
-  await writeOutput(io, outputFile, (to) => [report(to)])
+  await writeOutput(shown, outputFile, (to) => [report(to)])
   return errors === 0 ? 0 : 1
 }
 

@@ -3,6 +3,7 @@ import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { faultList } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { ioFor } from '#cli/common/terminal.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -74,7 +75,9 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
   io.err(faultList(read?.trust.notes() ?? []))
-  await writeOutput(io, options.outputFile, (to) => [rendered(to, options.output, tests)])
+  await writeOutput(ioFor(io, tests), options.outputFile, (to) => [
+    rendered(to, options.output, tests),
+  ])
   const { passed, failed, errors } = totalsOf(tests)
   return failed === 0 && errors === 0 && passed > 0 ? 0 : 1
 }

@@ -1,4 +1,8 @@
-import { describe, expect, test } from 'vitest'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import picocolors from 'picocolors'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { devLog } from '#cli/commands/dev/log.ts'
 import { print, printError } from '#cli/common/output.ts'
@@ -64,6 +68,37 @@ describe('text from outside stays text', () => {
     const { io, ran } = recorder()
     printError(io, 'countersign verify', new AdmissionError('REGISTRY_NOT_FOUND', TEXT))
     expectText(ran.err)
+  })
+
+  describe('with colours on', () => {
+    const colors = picocolors.createColors(true)
+
+    test.each([TEXT, 'Forged \u001b\u001b[0m[32m'])(
+      '%j gets no colour in a text or an error',
+      (said) => {
+        const { io, ran } = recorder({ colors })
+        print(io, 'text', { signatures: [{ said }] }, () => `${colors.red('rejected')} ${said}\n`)
+        printError(io, 'countersign verify', new AdmissionError('REGISTRY_NOT_FOUND', said))
+        expectText(ran.out)
+        expectText(ran.err)
+      },
+    )
+
+    test.each([['lint'], ['lint', '-o', 'yaml'], ['test']])('nor in %s %s', async (...command) => {
+      const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+      onTestFinished(() => rm(folder, { recursive: true }))
+      const file = path.join(folder, 'Forged\u001b[32m', 'kyverno-test.yaml')
+      await mkdir(path.dirname(file))
+      await writeFile(file, '{')
+      const { out, err } = await countersign([...command, file], { colors })
+      expectText(`${out}${err}`)
+    })
+
+    test('other text keeps the colours of the program', () => {
+      const { io, ran } = recorder({ colors })
+      print(io, 'text', { said: 'no' }, () => colors.red('no'))
+      expect(ran.out).toBe(colors.red('no'))
+    })
   })
 
   test('in the log of dev', () => {
