@@ -129,7 +129,7 @@ ${key}
   validations:
     - expression: variables.unsigned.size() == 0
       message: an image is not signed by the key of this project
-      messageExpression: '"not signed by the key of this project: " + variables.unsigned.join(", ")'
+      messageExpression: '"not signed by the key of this project: " + variables.unsigned.distinct().join(", ")'
 `
 }
 

@@ -45,6 +45,15 @@ describe('the policy of init, set to Deny', () => {
     },
   )
 
+  test('names an unsigned image once, however often a Pod uses it', async () => {
+    const { write, run, registry } = await signedProject()
+    const image = `${registry.host}/web:unsigned`
+    write('object', [pod(image, {}, { initContainers: [{ name: 'init', image }] })])
+    const { out } = await run('simulate -f @object --config @config --cluster prod -o json')
+    expect(out).toContain(UNSIGNED)
+    expect(out).not.toContain(`, ${image}`)
+  })
+
   test('has verify evaluate its validation', async () => {
     const { run, registry, write, read } = await signedProject()
     const verify = () => run(`verify ${registry.host}/web:signed --config @config`)
