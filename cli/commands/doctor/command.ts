@@ -107,6 +107,7 @@ async function toProbeTarget(
     ...(ca && { ca }),
     policySet,
     names,
+    policies: own,
     groups: selectorGroups(cluster, own),
     ...(options.applied !== undefined && {
       applied: await appliedAndNeeded(options.applied, deployment, cluster),
@@ -170,7 +171,7 @@ prints what to check for managed ones.
 The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
 there is neither, it has no image, and the functions call no registry. A policy that ends in an
 error, as when a registry or key service refuses the functions, fails the check, also under Audit
-and in audit mode. A policy that rejects --image gives a warning.
+and in audit mode. It warns if a policy rejects --image, or if none checks it.
 
 A webhook that names a policy which the functions lack denies everything. Where other policies are
 deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"

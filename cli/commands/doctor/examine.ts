@@ -4,7 +4,7 @@ import { checkDns, checkTls, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'
 import { type Door, doorsOf, type Route, routeUrl } from './doors.ts'
 import { checkEgress } from './egress.ts'
-import { NO_IMAGE } from './image.ts'
+import { checkImageJudged, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames } from './names.ts'
 import { doctorPod, dryRunReview, imageOf, imageReviewBody } from './pods.ts'
@@ -125,9 +125,9 @@ async function checkFunctions(
     diagnoses.push(...(await checkValidate(probe, pod)))
     const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
     if (isOther) diagnoses.push(await checkNames(probe))
-    else if (!noMutate) diagnoses.push(...(await checkOtherGroups(probe, image)))
+    else if (!noMutate) diagnoses.push(...(await checkRemainingPolicies(probe, image, pod)))
     if (applied) diagnoses.push(await checkApplied(probe, applied.webhooks), ...coverage)
-    const { diagnoses: latency, answers } = await checkLatency(probe, image)
+    const { diagnoses: latency, answers } = await checkLatency(probe, pod)
     diagnoses.push(...latency, checkClock(answers, probe.target.now()))
     diagnoses.push(await checkBodyLimit(probe))
     if (image === undefined) diagnoses.push(NO_IMAGE)
@@ -139,6 +139,18 @@ async function checkFunctions(
   if (probe.target.cluster.imageReview === undefined) return
   // The API server reviews images after the mutating webhooks have pinned them.
   diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, imageOf(pod)))))
+}
+
+/** Asks the other groups of policies, and checks that some policy has judged `--image`. */
+async function checkRemainingPolicies(
+  probe: Probe,
+  image: string | undefined,
+  mutated: Record<string, unknown>,
+): Promise<Diagnosis[]> {
+  const { isImageNamed, policies } = probe.target
+  const { diagnoses, pods } = await checkOtherGroups(probe, image)
+  if (image === undefined || !isImageNamed) return diagnoses
+  return [...diagnoses, ...(await checkImageJudged(image, policies, [mutated, ...pods]))]
 }
 
 function withSuffix(diagnoses: readonly Diagnosis[], suffix: string): Diagnosis[] {

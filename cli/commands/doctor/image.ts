@@ -1,5 +1,12 @@
+import { parseReview } from '#shared/admission/review.ts'
+import { recordKey } from '#shared/engine/messages/reporting.ts'
+import { parseJson } from '#shared/json.ts'
+import { imagesOf } from '#shared/policy/images.ts'
+import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
+import { viewOf } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { type Diagnosis, skip } from './types.ts'
+import { doctorPod, dryRunReview, outcomesOf } from './pods.ts'
+import { type Diagnosis, skip, warn } from './types.ts'
 
 /** The start of a glob up to its first wildcard, if that has a whole registry host. */
 const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-]*/
@@ -22,3 +29,31 @@ export const NO_IMAGE: Diagnosis = skip(
   'the test Pod had no image, since no policy names a registry: registries and keys were not tried',
   'name a signed image of yours with --image',
 )
+
+/**
+ * Warns if no policy checked the image, since an admitted Pod then says nothing about registries
+ * and keys. `mutated` has the test Pod as each mutating webhook returned it.
+ */
+export async function checkImageJudged(
+  image: string,
+  policies: readonly CompiledPolicy[],
+  mutated: readonly Record<string, unknown>[],
+): Promise<Diagnosis[]> {
+  const view = viewOf(parseReview(parseJson(dryRunReview(doctorPod(image)).body)))
+  const matching: string[] = []
+  for (const policy of policies) {
+    const images = imagesOf(preparePolicy(policy, await loadRuntime(policy)), view)
+    if (images.status === 'error' || images.all.length > 0)
+      matching.push(recordKey(policy, policies))
+  }
+  const isJudged = mutated
+    .flatMap((pod) => [...outcomesOf(pod)])
+    .some(([key, { status }]) => matching.includes(key) && status !== 'skip')
+  if (isJudged) return []
+  const cause =
+    matching.length === 0
+      ? `no policy matches ${image}`
+      : `no policy checks ${image} in the test Pod, which is in the namespace default and has no labels`
+  const fix = 'name an image that matchImageReferences covers and that no exception exempts'
+  return [warn('image', `${cause}: registries and keys were not tried`, fix)]
+}

@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { annotationOf, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
+import { readOutcomes } from '#shared/seal/record.ts'
 
 /** An AdmissionReview as an API server sends it for a dry run of this object. */
 export function dryRunReview(object: Readonly<Record<string, unknown>>): {
@@ -54,6 +56,12 @@ export function imageOf(pod: Record<string, unknown>): string | undefined {
   // The Pod is JSON.
   const [container] = objectsAt(pod as JsonObject, 'spec', 'containers')
   return container && stringAt(container, 'image')
+}
+
+/** What mutate recorded for each policy on a Pod from `doctorPod`. */
+export function outcomesOf(pod: Record<string, unknown>): ReturnType<typeof readOutcomes> {
+  // The Pod is JSON.
+  return readOutcomes(annotationOf(pod as JsonObject, OUTCOMES_ANNOTATION) ?? '{}')
 }
 
 /** The ImageReview that the API server sends when a Pod with this image is created. */

@@ -7,12 +7,10 @@ import { CallFailure } from '#shared/apiserver/webhooks/failure.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
-import { annotationOf, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
-import { readOutcomes } from '#shared/seal/record.ts'
 import type { Caller, TimedResponse } from './caller.ts'
 import { type Door, doorFor, routeUrl } from './doors.ts'
 import { diagnoseFindings, findingsIn } from './findings.ts'
-import { doctorPod, dryRunReview } from './pods.ts'
+import { doctorPod, dryRunReview, outcomesOf } from './pods.ts'
 import {
   type Diagnosis,
   fail,
@@ -106,11 +104,13 @@ export async function checkValidate(
 export async function checkOtherGroups(
   probe: Probe,
   image: string | undefined,
-): Promise<Diagnosis[]> {
+): Promise<{ diagnoses: Diagnosis[]; pods: Record<string, unknown>[] }> {
   const diagnoses: Diagnosis[] = []
+  const pods: Record<string, unknown>[] = []
   for (const group of probe.target.groups.slice(1)) {
     const own = { ...probe, target: { ...probe.target, groups: [group] } }
     const mutated = await checkMutate(own, doctorPod(image))
+    pods.push(mutated.pod)
     const validated = diagnosePhase(
       'validate',
       await review(own, 'validate', mutated.pod),
@@ -121,14 +121,12 @@ export async function checkOtherGroups(
       diagnoses.push({ ...each, check: `${each.check}${suffix}` })
     }
   }
-  return diagnoses
+  return { diagnoses, pods }
 }
 
 /** Mutate always allows, so its errors show only in the outcomes annotation that it writes. */
 function errorsIn(pod: Record<string, unknown>): string[] {
-  // The Pod is JSON.
-  const text = annotationOf(pod as JsonObject, OUTCOMES_ANNOTATION)
-  return [...readOutcomes(text ?? '{}')]
+  return [...outcomesOf(pod)]
     .filter(([, { status }]) => status === 'error')
     .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
 }
@@ -232,16 +230,16 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
     : warn(check, 'a review of 3 MiB is denied for its size', 'raise limits.bodyBytes and deploy')
 }
 
-/** Times validate calls against the configured timeout. */
+/** Times validate calls for the Pod that mutate returned, against the configured timeout. */
 export async function checkLatency(
   probe: Probe,
-  image: string | undefined,
+  pod: Record<string, unknown>,
 ): Promise<{ diagnoses: Diagnosis[]; answers: TimedResponse[] }> {
   const { target } = probe
   const answers: TimedResponse[] = []
   const faults: string[] = []
   for (let call = 0; call < target.calls; call++) {
-    const reviewed = await review(probe, 'validate', doctorPod(image))
+    const reviewed = await review(probe, 'validate', pod)
     answers.push(reviewed.answered)
     const code = reviewed.status === 'answered' ? Number(reviewed.response.status?.code) : 0
     if (reviewed.status === 'unusable') faults.push(reviewed.reason)

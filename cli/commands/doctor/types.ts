@@ -1,6 +1,7 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { NeededWebhook } from '#shared/webhook/generate.ts'
 import type { WebhookReach } from '#shared/webhook/reach.ts'
 import type { WebhookPhase } from '#shared/webhook/types.ts'
@@ -59,6 +60,8 @@ export interface ProbeTarget {
   reviewedPolicySet: string
   /** The policies that the local files grant to the cluster. */
   names: ClusterPolicies['names']
+  /** The same policies, compiled. */
+  policies: readonly CompiledPolicy[]
   /** Policies that are asked about apart; empty where a URL without names serves for all. */
   groups: readonly NamedPolicies[]
   /** Absent without `--applied`. */

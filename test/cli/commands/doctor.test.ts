@@ -70,6 +70,8 @@ interface Faults {
   hangUp?: (path: string) => boolean
   /** Answers in place of the functions: a status, or a body. */
   answer?: (path: string) => number | string | undefined
+  /** Collects the text of each answer. */
+  answers?: string[]
 }
 
 /** The functions of the files as they are now, behind a door with these faults. Gives its URL. */
@@ -100,6 +102,7 @@ async function deploy(faults: Faults = {}): Promise<string> {
             {},
           )
     const text = await answer.text()
+    faults.answers?.push(text)
     if (faults.skewMs !== undefined) {
       response.setHeader('date', new Date(Date.now() + faults.skewMs).toUTCString())
     }
@@ -218,6 +221,27 @@ describe('doctor', () => {
     const { of } = await doctor(await deploy(), ...args)
     expect(of('validate')?.found).toContain(seen)
     expect(of('image')?.status).toBe(glob === '' ? 'skip' : undefined)
+  })
+
+  test.each([
+    ['a policy checks it', "matchImageReferences: [{ glob: 'shop.test/*' }]", undefined],
+    [
+      'no policy matches it',
+      "matchImageReferences: [{ glob: 'other.test/*' }]",
+      'no policy matches shop.test/api:1:',
+    ],
+    [
+      'the policy skips the test Pod',
+      "matchConditions: [{ name: labelled, expression: 'has(object.metadata.labels)' }]",
+      'no policy checks shop.test/api:1 in',
+    ],
+  ])('tells whether --image was tried where %s', async (_, spec, found) => {
+    await writeFile(path.join(folder, 'policies/names.yaml'), `${POLICY}  ${spec}\n`)
+    const { code, of } = await doctor(await deploy(), '--image', 'shop.test/api:1')
+    expect(code).toBe(0)
+    expect(of('image')).toEqual(
+      found && expect.objectContaining({ status: 'warn', found: expect.stringContaining(found) }),
+    )
   })
 
   test('reads well as text', async () => {
@@ -1068,7 +1092,7 @@ describe('doctor with a registry', () => {
     isAllowed?: boolean
   }
 
-  async function statuses(setting: Setting) {
+  async function statuses(setting: Setting, faults?: Faults) {
     const { image, fault, on = /./, action = 'Deny', mode = 'enforce', isAllowed = true } = setting
     const { host } = world.registry
     const spec = `  validationActions: [${action}]\n  matchImageReferences: [{ glob: "${host}/shop/*" }]`
@@ -1082,7 +1106,7 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
     )
     if (fault !== undefined) world.registry.faults.add(fault, { on })
     const args = image === undefined ? [] : ['--image', `${host}/shop/${image}:1.0`]
-    const { code, of } = await doctor(await deploy(), ...args)
+    const { code, of } = await doctor(await deploy(faults), ...args)
     return [code, of('validate')?.status, of('image-review')?.status]
   }
 
@@ -1111,6 +1135,14 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
   ])('says %s of %s', async (status, _, setting) => {
     const [code, validate] = await statuses(setting)
     expect([code, validate]).toEqual([status === 'fail' ? 1 : 0, status])
+  })
+
+  test('times reviews of the pinned Pod, so that a signed image leaves no denial in the log', async () => {
+    const texts: string[] = []
+    await statuses({ image: 'signed' }, { answers: texts })
+    const reviews = texts.filter((text) => text.includes('"AdmissionReview"'))
+    expect(reviews.length).toBeGreaterThan(3)
+    expect(reviews.filter((text) => text.includes('"allowed":false'))).toEqual([])
   })
 
   test.each<[string, Setting]>([
