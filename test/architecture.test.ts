@@ -154,6 +154,12 @@ describe('architecture', () => {
     )
   })
 
+  test('only demo, dev and the measurement of a first answer use the emulators', () => {
+    const allowed = /^cli\/(emulators|commands\/(demo|dev|build))\//
+    const users = imports.filter(({ to }) => to.startsWith('cli/emulators/'))
+    expect(users.map(({ from }) => from).filter((file) => !allowed.test(file))).toEqual([])
+  })
+
   test('tests of the product are imported by nobody', () => {
     expect(imports.filter(({ to }) => to.startsWith('test/'))).toEqual([])
   })

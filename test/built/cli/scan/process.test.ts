@@ -62,3 +62,14 @@ test('a loop keeps the list that it reads', async () => {
 test('NO_COLOR wins over CI', async () => {
   expect((await bash('CI=1 scan bad')).stdout).not.toContain('\u001b[')
 })
+
+test('a scan without a project does not load zod', async () => {
+  // V8's coverage report names every file that was loaded.
+  const loaded = await bash(`rm -rf coverage
+    (export NODE_V8_COVERAGE=coverage; scan good.yaml > /dev/null) || exit
+    grep -oh '/dist/cli/[^"]*' coverage/* | while read -r file; do cat "$ROOT$file"; done > loaded
+    grep -c ValidatingAdmissionPolicy loaded > /dev/null && echo engine
+    grep -c ZodError loaded > /dev/null && echo zod
+    rm -r coverage loaded`)
+  expect(loaded).toMatchObject({ code: 0, stdout: 'engine\n' })
+})
