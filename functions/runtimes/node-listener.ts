@@ -4,6 +4,7 @@ import { TLSSocket } from 'node:tls'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
 import { readCertificate } from '#functions/adapters/certificate-node.ts'
+import { rawHeader } from '#functions/adapters/http/headers.ts'
 import type { ClientCertificate } from '#functions/adapters/ports.ts'
 import type { App, BodySource } from '#functions/middleware/http.ts'
 
@@ -28,14 +29,16 @@ export function toRequestListener(
   }
 }
 
-async function handle(app: App, request: Request, { incoming, outgoing }: HttpBindings) {
-  const { socket } = incoming
+async function handle(app: App, { method, url }: Request, { incoming, outgoing }: HttpBindings) {
+  const { socket, rawHeaders } = incoming
+  // Building `Headers` from all of them costs more than looking up the three that are read.
+  const request = { method, url, headers: { get: (name: string) => rawHeader(rawHeaders, name) } }
   const { status, headers, body } = await app.fetch(request, {
     body: sourceOf(incoming),
     address: socket.remoteAddress,
     certificate: () => certificateOf(socket),
   })
-  // A `Response` would send the body through a stream, which costs as much as a sealed review.
+  // A `Response` would send the body through a web stream, which is slow on Node.
   outgoing.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) })
   outgoing.end(body)
   return RESPONSE_ALREADY_SENT
