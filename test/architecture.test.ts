@@ -26,7 +26,7 @@ const SHARED_PACKAGES = ['@noble/hashes', 'diff', 'p-limit', 'yaml']
 /** Other implementations of CEL, RE2 and X.509, there to be asked and to be measured beside ours. */
 const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js', 'pkijs', 'asn1js']
 
-/** Where the playground's scripts start. The command line bundles them by their paths. */
+/** Where the playground's scripts start. The build bundles them by their paths. */
 const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `cli/pages/playground/${name}.ts`)
 
 const MODULE_ENTRY = 'cli/module/countersign.ts'

@@ -1,6 +1,6 @@
 // Bundles the TypeScript sources, since nothing here runs them as they are: the command line, bench,
-// conformance and generator, and then the functions with the example config. `--cli`
-// stops after the command line, and needs no devDependencies. `--budgets` goes to `countersign build`.
+// conformance and generator, then the playground's script and the functions with the example config.
+// `--cli` stops after the command line, and needs no devDependencies. `--budgets` goes to `countersign build`.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { chmod, rm } from 'node:fs/promises'
@@ -8,6 +8,7 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { CLI_OPTIONS } from './cli.mjs'
+import { buildPlayground } from './playground.mjs'
 
 const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
 const dist = path.join(root, 'dist')
@@ -48,6 +49,8 @@ for (const { source, out } of isCliOnly ? programs.slice(0, 1) : programs) {
 // `npm link` sets this mode only once, and every build writes the file anew.
 await chmod(path.join(dist, 'cli/countersign.mjs'), 0o755)
 if (isCliOnly) process.exit()
+
+await buildPlayground(path.join(dist, 'cli/playground.json'))
 
 const args = [
   'build',

@@ -34,7 +34,7 @@ ${script === undefined ? '' : `<script>${script}</script>`}
 `
 }
 
-/** The path of a file in `cli/pages`, which the package ships as source. */
-export function browserFile(name: string): string {
+/** The path of a style sheet in `cli/pages`, which the package ships as it is. */
+function browserFile(name: string): string {
   return path.join(packageRoot(), 'cli/pages', name)
 }

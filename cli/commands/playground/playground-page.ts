@@ -1,17 +1,32 @@
+import { readFile } from 'node:fs/promises'
+import path from 'node:path'
+import { badInput } from '#cli/common/faults.ts'
+import { packageRoot } from '#cli/common/package.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
 import { TOUR } from '#cli/pages/playground/examples/webhooks.ts'
 import { playgroundLayout } from '#cli/pages/playground/layout.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
-import { bundlePlayground } from './bundle.ts'
 import { htmlDocument } from './document.ts'
 
 /** The playground with these texts in its editors, or with an example if there are none. */
 export async function playgroundPage(given: PlaygroundState): Promise<string> {
   const state = Object.keys(given).length > 0 ? given : TOUR.state
-  const { script, licences } = await bundlePlayground()
+  const { script, licences } = await readBuiltScript()
   return htmlDocument({
     title: 'countersign playground',
     body: playgroundLayout(state, licences),
     styles: ['playground/layout.css', 'playground/ui/editor.css'],
     script,
   })
+}
+
+/** Reads what `infra/scripts/playground.mjs` wrote. The GitHub Action's build leaves it out. */
+async function readBuiltScript(): Promise<{ script: string; licences: string[] }> {
+  const file = path.join(packageRoot(), 'dist/cli/playground.json')
+  const text = await readFile(file, 'utf8').catch((thrown: unknown) => {
+    throw badInput(
+      `cannot read the playground's script ${file}: ${fileReason(thrown)}; install countersign again, or run "npm run build" in its repository`,
+    )
+  })
+  return JSON.parse(text)
 }

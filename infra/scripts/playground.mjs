@@ -1,22 +1,26 @@
-import { readdir, readFile } from 'node:fs/promises'
+// Bundles the playground's script when the package is built, so that its editor (CodeMirror) is a
+// development dependency. `countersign playground` puts the result into the page that it writes.
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-import { packageRoot } from '#cli/common/package.ts'
-import { browserFile } from './document.ts'
 
-/** The playground's script with its worker inside, and the licences of the libraries in both. */
-export async function bundlePlayground(): Promise<{ script: string; licences: string[] }> {
+const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
+
+/** Writes the script with its worker inside, and the licences of the libraries in both, as JSON. */
+export async function buildPlayground(file) {
   const worker = await bundled('playground/worker.ts')
   const page = await bundled('playground/main.ts', { WORKER_SOURCE: JSON.stringify(worker.code) })
   // esbuild escapes `</script`, but `<!--` also changes where HTML takes a script to end.
   const script = page.code.replaceAll('<!--', '\\x3c!--')
-  return { script, licences: await licencesOf([...worker.inputs, ...page.inputs]) }
+  const licences = await licencesOf([...worker.inputs, ...page.inputs])
+  await writeFile(file, JSON.stringify({ script, licences }))
 }
 
-async function bundled(entry: string, define: Record<string, string> = {}) {
+async function bundled(entry, define = {}) {
   const { outputFiles, metafile } = await build({
-    absWorkingDir: packageRoot(),
-    entryPoints: [browserFile(entry)],
+    absWorkingDir: root,
+    entryPoints: [`cli/pages/${entry}`],
     bundle: true,
     minify: true,
     format: 'iife',
@@ -33,18 +37,18 @@ async function bundled(entry: string, define: Record<string, string> = {}) {
   }
 }
 
-async function licencesOf(inputs: readonly string[]): Promise<string[]> {
-  const packages = new Map<string, string>()
+async function licencesOf(inputs) {
+  const packages = new Map()
   for (const input of inputs) {
-    const file = path.resolve(packageRoot(), input).replaceAll(path.sep, '/')
+    const file = path.resolve(root, input).replaceAll(path.sep, '/')
     const [folder, name] = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file) ?? []
     if (folder && name) packages.set(name, folder)
   }
-  packages.set('countersign', packageRoot())
+  packages.set('countersign', root)
   return Promise.all([...packages].sort().map(([name, folder]) => licenceOf(name, folder)))
 }
 
-async function licenceOf(name: string, folder: string): Promise<string> {
+async function licenceOf(name, folder) {
   const files = (await readdir(folder)).filter((file) => /^(licen[cs]e|notice)\b/i.test(file))
   const texts = await Promise.all(files.map((file) => readFile(path.join(folder, file), 'utf8')))
   return [name, ...texts].join('\n\n')
