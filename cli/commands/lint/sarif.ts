@@ -1,5 +1,5 @@
 import { packageVersion } from '#cli/common/package.ts'
-import { sarifMessage } from '#shared/scan/reports/common/escape.ts'
+import { sarifMessage } from '#shared/reports/escape.ts'
 import { fileUri } from '#shared/scan/reports/common/urls.ts'
 import type { Diagnostic } from './diagnostics.ts'
 

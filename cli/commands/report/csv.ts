@@ -1,4 +1,4 @@
-import { printable } from '#shared/scan/reports/common/escape.ts'
+import { printable } from '#shared/reports/escape.ts'
 import { messageOf } from './documents.ts'
 import { type Result, resourceName } from './fold.ts'
 import { reasonsAbout } from './reasons.ts'

@@ -1,4 +1,4 @@
-import { junitText } from '#shared/scan/reports/common/escape.ts'
+import { junitText } from '#shared/reports/escape.ts'
 import { messageOf } from './documents.ts'
 import { type Result, summaryOf } from './fold.ts'
 import { reasonLines } from './reasons.ts'

@@ -1,6 +1,6 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { wellFormed } from '#shared/bytes.ts'
-import { jsonText, sarifMessage } from '#shared/scan/reports/common/escape.ts'
+import { jsonText, sarifMessage } from '#shared/reports/escape.ts'
 import { messageOf } from './documents.ts'
 import { isFinding, type Result, resourceName } from './fold.ts'
 import { reasonLines } from './reasons.ts'

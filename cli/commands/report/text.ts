@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { jsonText, printable } from '#shared/scan/reports/common/escape.ts'
+import { jsonText, printable } from '#shared/reports/escape.ts'
 import { isFinding, type Result, resourceName, summaryOf } from './fold.ts'
 import { reasonsAbout } from './reasons.ts'
 

@@ -1,7 +1,7 @@
+import { chunked, jsonItems } from '../../reports/chunks.ts'
+import { jsonText } from '../../reports/escape.ts'
 import { fieldText } from '../names.ts'
 import type { ScanFinding, ScanReport } from '../report.ts'
-import { chunked, jsonItems } from './common/chunks.ts'
-import { jsonText } from './common/escape.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { summaryOf } from './common/summary.ts'
 

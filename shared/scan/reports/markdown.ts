@@ -7,9 +7,9 @@ import {
   MAX_MARKDOWN_CHARS,
   MAX_MARKDOWN_SPAN_CHARS,
 } from '../../limits/scan-reports.ts'
+import { chunked } from '../../reports/chunks.ts'
+import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
-import { chunked } from './common/chunks.ts'
-import { printable } from './common/escape.ts'
 import { findingsOf, firstFew, type ObjectFinding } from './common/groups.ts'
 import { plainNotices, problemsOf } from './common/problems.ts'
 import {

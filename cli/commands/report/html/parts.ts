@@ -1,7 +1,7 @@
 import { numberText } from '#shared/apiserver/display/numbers.ts'
 import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
 import { MAX_TALLIED_NAMES, MAX_TALLY_ROWS } from '#shared/limits/events.ts'
-import { printable } from '#shared/scan/reports/common/escape.ts'
+import { printable } from '#shared/reports/escape.ts'
 import type { ReviewOutcome } from './counts.ts'
 
 export const LABELS: Readonly<Record<ReviewOutcome, string>> = {

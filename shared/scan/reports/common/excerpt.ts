@@ -4,9 +4,9 @@ import {
   MAX_EXCERPT_PARENTS,
   MAX_PARENT_DISTANCE,
 } from '../../../limits/scan-reports.ts'
+import { printable } from '../../../reports/escape.ts'
 import type { ScanFile } from '../../input.ts'
 import type { ScanFinding, ScannedObject } from '../../report.ts'
-import { printable } from './escape.ts'
 import { isConfidential } from './secrets.ts'
 
 /**

@@ -1,5 +1,5 @@
+import { printable } from '../../../reports/escape.ts'
 import type { ScanReport } from '../../report.ts'
-import { printable } from '../common/escape.ts'
 import { Excerpts, type SourceExcerpt } from '../common/excerpt.ts'
 import { byPlace } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'

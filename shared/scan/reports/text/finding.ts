@@ -1,6 +1,6 @@
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan-reports.ts'
+import { printable } from '../../../reports/escape.ts'
 import type { PlacedField, ScanFinding, ScanRegion } from '../../report.ts'
-import { printable } from '../common/escape.ts'
 import { TextMemo } from '../common/memo.ts'
 import { statusOf } from '../common/summary.ts'
 import { adviceText, checkText, type PolicyTitles, placeText, waiverText } from '../common/words.ts'

@@ -1,6 +1,6 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputPlace } from '../../../apiserver/source.ts'
-import { printable } from '../common/escape.ts'
+import { printable } from '../../../reports/escape.ts'
 import { firstFew } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'
 

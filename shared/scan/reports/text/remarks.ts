@@ -1,7 +1,7 @@
 import type { InputFault } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
+import { printable } from '../../../reports/escape.ts'
 import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
-import { printable } from '../common/escape.ts'
 import { findingsOf } from '../common/groups.ts'
 import { statusOf } from '../common/summary.ts'
 import { faultText, type PolicyTitles, placeText, subjectText } from '../common/words.ts'

@@ -1,5 +1,5 @@
-import { escapeHtml } from '../../../apiserver/display/page/html.ts'
-import { MAX_REPORTED_CHARS } from '../../../limits/scan-reports.ts'
+import { escapeHtml } from '../apiserver/display/page/html.ts'
+import { MAX_REPORTED_CHARS } from '../limits/scan-reports.ts'
 
 /** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029\ufeff\ufffe\uffff]/gu

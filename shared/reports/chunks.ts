@@ -1,5 +1,5 @@
-import { withoutCommands } from '../../../ci-commands.ts'
-import { REPORT_CHUNK_CHARS } from '../../../limits/scan-reports.ts'
+import { withoutCommands } from '../ci-commands.ts'
+import { REPORT_CHUNK_CHARS } from '../limits/scan-reports.ts'
 import { jsonText } from './escape.ts'
 
 /** Ends each piece with a line break, and joins the pieces to chunks that are safe in a CI log. */
