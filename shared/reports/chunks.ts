@@ -14,6 +14,11 @@ export function* chunked(pieces: Iterable<string>, guard = withoutCommands): Gen
   if (chunk !== '') yield guard(chunk)
 }
 
+/** Ends each line with a line break, for a caller that guards and buffers its own output. */
+export function* withLineEnds(lines: Iterable<string>): Generator<string> {
+  for (const line of lines) yield `${line}\n`
+}
+
 /** The inside of a JSON array, one item to a line. */
 export function* jsonItems(items: Iterable<unknown>, indent = ''): Generator<string> {
   let previous: string | undefined

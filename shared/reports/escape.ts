@@ -1,4 +1,3 @@
-import { escapeHtml } from '../apiserver/display/page/html.ts'
 import { MAX_REPORTED_CHARS } from '../limits/scan-reports.ts'
 
 /** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */
@@ -34,9 +33,4 @@ function spelled(character: string): string {
 export function sarifMessage(...lines: string[]): { text: string } {
   const text = lines.map((line) => printable(line)).join('\n')
   return { text: text.replaceAll(/[{}]/g, '$&$&').replaceAll('](', '] (') }
-}
-
-/** Jenkins and GitLab attach the file that `[[ATTACHMENT|path]]` names in a test's output. */
-export function junitText(text: string): string {
-  return escapeHtml(printable(text)).replaceAll('[[ATTACHMENT', '[[ ATTACHMENT')
 }

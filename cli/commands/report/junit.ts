@@ -1,6 +1,8 @@
-import { junitText } from '#shared/reports/escape.ts'
+import { groupsOf } from '#shared/grouped.ts'
+import { withLineEnds } from '#shared/reports/chunks.ts'
+import { type JunitCase, type JunitResult, writeJunit } from '#shared/reports/junit.ts'
 import { messageOf } from './documents.ts'
-import { type Result, summaryOf } from './fold.ts'
+import type { Result } from './fold.ts'
 import { reasonLines } from './reasons.ts'
 import { resourceText } from './text.ts'
 
@@ -8,51 +10,32 @@ import { resourceText } from './text.ts'
  * JUnit XML: a suite per policy and cluster, a case per resource. Warnings are failures too,
  * distinguished by their `type`.
  */
-export function* junitLines(results: readonly Result[]): Generator<string> {
-  const { fail, warn, error, skip } = summaryOf(results)
-  yield '<?xml version="1.0" encoding="UTF-8"?>\n'
-  yield `<testsuites name="countersign" tests="${results.length}" failures="${fail + warn}" errors="${error}" skipped="${skip}">\n`
-  for (const [name, suite] of suitesOf(results)) yield* suiteLines(name, suite)
-  yield '</testsuites>\n'
+export function junitLines(results: readonly Result[]): Iterable<string> {
+  const suites = groupsOf(results, suiteNameOf).map((group) => ({
+    name: suiteNameOf(group[0]),
+    cases: () => group.map(caseOf),
+  }))
+  return withLineEnds(writeJunit({ name: 'countersign', suites }))
 }
 
-function suitesOf(results: readonly Result[]): Map<string, Result[]> {
-  const suites = new Map<string, Result[]>()
-  for (const result of results) {
-    const name = `${result.cluster}/${result.policy}`
-    const suite = suites.get(name)
-    if (suite === undefined) suites.set(name, [result])
-    else suite.push(result)
-  }
-  return suites
+function suiteNameOf({ cluster, policy }: Result): string {
+  return `${cluster}/${policy}`
 }
 
-function* suiteLines(name: string, results: readonly Result[]): Generator<string> {
-  const { fail, warn, error, skip } = summaryOf(results)
-  const counts = `tests="${results.length}" failures="${fail + warn}" errors="${error}" skipped="${skip}"`
-  yield `  <testsuite name="${junitText(name)}" ${counts}>\n`
-  for (const result of results) {
-    const { policy, ms, time } = result
-    const start = `    <testcase classname="${junitText(policy)}" name="${junitText(resourceText(result))}" time="${Math.max(0, ms) / 1000}" timestamp="${junitText(time)}"`
-    const inner = innerOf(result)
-    yield inner === '' ? `${start}/>\n` : `${start}>\n      ${inner}\n    </testcase>\n`
+function caseOf(result: Result): JunitCase {
+  return {
+    classname: result.policy,
+    name: resourceText(result),
+    attributes: { time: Math.max(0, result.ms) / 1000, timestamp: result.time },
+    result: resultOf(result),
   }
-  yield '  </testsuite>\n'
 }
 
-function innerOf(result: Result): string {
-  const message = junitText(messageOf(result))
-  const lines = [...result.images.map(({ image }) => image), ...reasonLines(result)]
-  const body = lines.map(junitText).join('\n')
-  switch (result.status) {
-    case 'pass':
-      return ''
-    case 'skip':
-      return `<skipped message="${message}"/>`
-    case 'error':
-      return `<error type="${result.action}" message="${message}">${body}</error>`
-    case 'fail':
-    case 'warn':
-      return `<failure type="${result.action}" message="${message}">${body}</failure>`
-  }
+function resultOf(result: Result): JunitResult | undefined {
+  const { status, action, images } = result
+  if (status === 'pass') return undefined
+  const message = messageOf(result)
+  if (status === 'skip') return { element: 'skipped', message }
+  const details = [...images.map(({ image }) => image), ...reasonLines(result)]
+  return { element: status === 'error' ? 'error' : 'failure', type: action, message, details }
 }

@@ -1,5 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { count, faultList } from '#cli/common/output.ts'
+import { withLineEnds } from '#shared/reports/chunks.ts'
+import { type JunitCase, writeJunit } from '#shared/reports/junit.ts'
 import type { Row } from './judge.ts'
 import type { TestRun } from './run.ts'
 
@@ -71,45 +73,20 @@ function totalText(io: Io, tests: readonly TestRun[]): string {
 
 /** The tests as JUnit XML: a suite for each test file, a case for each row. */
 export function toJunit(tests: readonly TestRun[]): string {
-  const suites = tests.map((test) => {
-    const failures = test.rows.filter(({ ok }) => !ok).length
-    const errors = test.error === undefined ? 0 : 1
-    const cases = [
-      ...test.rows.map(caseOf),
-      ...(test.error === undefined
-        ? []
-        : [
-            `    <testcase name="run" classname="${xml(test.title)}"><error message="${xml(test.error)}"/></testcase>\n`,
-          ]),
-    ]
-    const counts = `tests="${cases.length}" failures="${failures}" errors="${errors}"`
-    return `  <testsuite name="${xml(test.title)}" file="${xml(test.file)}" ${counts}>\n${cases.join('')}  </testsuite>\n`
+  const suites = tests.map(({ title, file, rows, error }) => {
+    const cases = rows.map(caseOf)
+    if (error !== undefined)
+      cases.push({ classname: title, name: 'run', result: { element: 'error', message: error } })
+    return { name: title, attributes: { file }, cases: () => cases }
   })
-  return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${suites.join('')}</testsuites>\n`
+  return [...withLineEnds(writeJunit({ suites }))].join('')
 }
 
-function caseOf({ policy, resource, expected, got, ok, message }: Row): string {
-  const head = `    <testcase classname="${xml(policy)}" name="${xml(`${resource} ${expected}`)}"`
-  if (ok) return `${head}/>\n`
-  const text = `expected ${expected}, got ${got}: ${message}`
-  return `${head}><failure message="${xml(text)}"/></testcase>\n`
-}
-
-const ENTITIES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  '\n': '&#10;',
-}
-
-/** Text inside an attribute; characters that XML has no way to write are left out. */
-function xml(text: string): string {
-  const written = [...text].filter(isWritable).join('')
-  return written.replace(/[&<>"\n]/g, (each) => ENTITIES[each] ?? each)
-}
-
-/** XML 1.0 has no way to write other control characters. */
-function isWritable(character: string): boolean {
-  return character >= ' ' ? !['\ufffe', '\uffff'].includes(character) : '\t\n\r'.includes(character)
+function caseOf({ policy, resource, expected, got, ok, message }: Row): JunitCase {
+  const mismatch = `expected ${expected}, got ${got}: ${message}`
+  return {
+    classname: policy,
+    name: `${resource} ${expected}`,
+    result: ok ? undefined : { element: 'failure', message: mismatch },
+  }
 }

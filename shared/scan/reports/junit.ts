@@ -1,6 +1,6 @@
 import { groupsOf } from '../../grouped.ts'
 import { chunked } from '../../reports/chunks.ts'
-import { junitText } from '../../reports/escape.ts'
+import { type JunitCase, type JunitSuite, writeJunit } from '../../reports/junit.ts'
 import { objectText } from '../names.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../report.ts'
 import { plainNotices, problemsOf } from './common/problems.ts'
@@ -9,62 +9,22 @@ import { statusOf, summaryOf } from './common/summary.ts'
 import { type PolicyVerdict, verdictsOf } from './common/verdicts.ts'
 import { checkText, detailsOf, faultText, placeText, policyTitles } from './common/words.ts'
 
-interface Case extends Pick<PolicyVerdict, 'message' | 'findings'> {
-  classname: string
-  name: string
-  status: PolicyVerdict['status'] | 'error'
-  template?: string | undefined
-}
-
-interface Suite {
-  name: string
-  /** Made twice, to count and to write, rather than all kept. */
-  cases(): Iterable<Case>
-  output?: string[]
-}
-
-type Element = 'failure' | 'error' | 'skipped' | 'none'
-type Elements = Readonly<Record<Case['status'], Element>>
-type Tally = Record<Element, number>
-
 const SCAN = 'countersign scan'
-const ELEMENTS: Elements = {
-  fail: 'failure',
-  unknown: 'error',
-  error: 'error',
-  waived: 'skipped',
-  skip: 'skipped',
-  warn: 'none',
-  pass: 'none',
-}
 
 /** JUnit XML: a suite for the scan and for each file, a case for each pair of object and policy. */
-export function junitReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
-  return chunked(linesOf(report, settings))
-}
-
-function* linesOf(report: ScanReport, { now }: ReportSettings): Generator<string> {
-  const elements: Elements = report.failsOnWarnings ? { ...ELEMENTS, warn: 'failure' } : ELEMENTS
+export function junitReport(report: ScanReport, { now }: ReportSettings): Iterable<string> {
+  const attributes = { time: 0, timestamp: new Date(now).toISOString().slice(0, 19) }
   const suites = [scanSuite(report), ...fileSuites(report)].map((suite) => ({
     ...suite,
-    tally: tallyOf(suite, elements),
+    attributes,
   }))
-  const timestamp = new Date(now).toISOString().slice(0, 19)
-  yield '<?xml version="1.0" encoding="UTF-8"?>'
-  yield `<testsuites name="${SCAN}" ${totals(suites.map(({ tally }) => tally))}>`
-  for (const { name, cases, output, tally } of suites) {
-    yield `  <testsuite name="${junitText(name)}" ${totals([tally])} timestamp="${timestamp}">`
-    for (const each of cases()) yield caseText(each, elements[each.status])
-    if (output) yield* ['    <system-out>', ...output.map(junitText), '    </system-out>']
-    yield '  </testsuite>'
-  }
-  yield '</testsuites>'
+  return chunked(writeJunit({ name: SCAN, attributes: { time: 0 }, suites }))
 }
 
-function scanSuite(report: ScanReport): Suite {
-  const cases = problemsOf(report).map((problem): Case => {
+function scanSuite(report: ScanReport): JunitSuite {
+  const cases = problemsOf(report).map((problem): JunitCase => {
     const message = faultText(problem)
-    return { classname: SCAN, name: message, status: problem.status, message, findings: [] }
+    return { classname: SCAN, name: message, ...outcomeOf(problem.status, message, [], report) }
   })
   return {
     name: SCAN,
@@ -73,21 +33,21 @@ function scanSuite(report: ScanReport): Suite {
   }
 }
 
-function fileSuites(report: ScanReport): Suite[] {
+function fileSuites(report: ScanReport): JunitSuite[] {
   const titleOf = policyTitles(report)
-  function* casesOf(objects: readonly ScannedObject[]): Generator<Case> {
+  function* casesOf(objects: readonly ScannedObject[]): Generator<JunitCase> {
     for (const twins of groupsOf(objects, objectText)) {
       for (const [index, object] of twins.entries()) {
         // Viewers keep only one of two cases with the same names, and it may be the one that passed.
         const subject = objectText(object) + (index > 0 ? ` #${index + 1}` : '')
+        const template = object.template ? [`template: ${object.template}`] : []
         for (const { policy, status, message, findings } of verdictsOf(object)) {
+          const place = findings[0]?.place
           yield {
             classname: object.place.file,
             name: `${subject}: ${titleOf(policy)}`,
-            status,
-            message,
-            findings,
-            template: object.template,
+            attributes: { file: place?.file, line: place?.line },
+            ...outcomeOf(status, message, [...findings.flatMap(findingLines), ...template], report),
           }
         }
       }
@@ -99,29 +59,18 @@ function fileSuites(report: ScanReport): Suite[] {
   }))
 }
 
-function tallyOf({ cases }: Suite, elements: Elements): Tally {
-  const tally = { failure: 0, error: 0, skipped: 0, none: 0 }
-  for (const { status } of cases()) tally[elements[status]]++
-  return tally
-}
-
-function totals(tallies: readonly Tally[]): string {
-  const sum = (element: Element) => tallies.reduce((total, tally) => total + tally[element], 0)
-  const tests = sum('failure') + sum('error') + sum('skipped') + sum('none')
-  return `tests="${tests}" failures="${sum('failure')}" errors="${sum('error')}" skipped="${sum('skipped')}" time="0"`
-}
-
-function caseText(each: Case, element: Element): string {
-  const { classname, name, status, message, findings, template } = each
-  const place = findings[0]?.place
-  const at = place ? ` file="${junitText(place.file)}" line="${place.line}"` : ''
-  const start = `    <testcase classname="${junitText(classname)}" name="${junitText(name)}"${at}`
-  if (status === 'pass') return `${start}/>`
-  if (element === 'skipped') return `${start}><skipped message="${junitText(message)}"/></testcase>`
-  const lines = findings.flatMap(findingLines).concat(template ? `template: ${template}` : [])
-  const body = lines.map(junitText).join('\n') || junitText(message)
-  if (element === 'none') return `${start}><system-out>${body}</system-out></testcase>`
-  return `${start}><${element} type="${status}" message="${junitText(message)}">${body}</${element}></testcase>`
+function outcomeOf(
+  status: PolicyVerdict['status'] | 'error',
+  message: string,
+  lines: readonly string[],
+  { failsOnWarnings }: ScanReport,
+): Pick<JunitCase, 'result' | 'output'> {
+  if (status === 'pass') return {}
+  if (status === 'skip' || status === 'waived') return { result: { element: 'skipped', message } }
+  const details = lines.length > 0 ? lines : [message]
+  if (status === 'warn' && !failsOnWarnings) return { output: details }
+  const element = status === 'fail' || status === 'warn' ? 'failure' : 'error'
+  return { result: { element, type: status, message, details } }
 }
 
 function findingLines(finding: ScanFinding): string[] {

@@ -493,7 +493,7 @@ spec:
     })
     const { out } = await run(files, '-o', 'junit')
     expect(out).toContain(
-      '<testsuite name="signatures" file="@/kyverno-test.yaml" tests="2" failures="1" errors="0">',
+      '<testsuite name="signatures" tests="2" failures="1" errors="0" skipped="0" file="@/kyverno-test.yaml">',
     )
     expect(out).toContain(
       '<testcase classname="signed" name="Pod/bad pass"><failure message="expected pass, got fail: not signed"/></testcase>',
