@@ -28,9 +28,3 @@ export function jsonText(value: unknown): string {
 function spelled(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
-
-/** Even in plain text, SARIF reads `{0}` as a placeholder and `[text](target)` as a link. */
-export function sarifMessage(...lines: string[]): { text: string } {
-  const text = lines.map((line) => printable(line)).join('\n')
-  return { text: text.replaceAll(/[{}]/g, '$&$&').replaceAll('](', '] (') }
-}

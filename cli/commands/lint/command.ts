@@ -60,7 +60,7 @@ async function lint(
       case 'json':
         return `${JSON.stringify({ ...summaryOf(result), ...counts, findings: diagnostics }, null, 2)}\n`
       case 'sarif':
-        return `${JSON.stringify(toSarif(diagnostics), null, 2)}\n`
+        return toSarif(diagnostics)
       case 'yaml':
         return withStatus(result.files).map(kubernetesYaml).join('---\n')
       case 'text':

@@ -1,7 +1,18 @@
-import type { InputFault, InputPlace } from '../../apiserver/source.ts'
+import type { InputFault } from '../../apiserver/source.ts'
 import { MAX_RELATED_LOCATIONS } from '../../limits/scan-reports.ts'
-import { chunked, jsonItems } from '../../reports/chunks.ts'
-import { jsonText, printable, sarifMessage } from '../../reports/escape.ts'
+import { chunked } from '../../reports/chunks.ts'
+import { printable } from '../../reports/escape.ts'
+import {
+  fileLocation,
+  type SarifLevel,
+  type SarifLocation,
+  type SarifNotification,
+  type SarifResult,
+  type SarifRule,
+  type SarifSuppression,
+  sarifMessage,
+  writeSarif,
+} from '../../reports/sarif.ts'
 import { objectText } from '../names.ts'
 import type { FindingWaiver, ScanFinding, ScanPolicy, ScanReport } from '../report.ts'
 import { Fingerprints } from './common/fingerprints.ts'
@@ -9,10 +20,8 @@ import { findingsOf } from './common/groups.ts'
 import { isBlocking, plainNotices, problemsOf } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { summaryOf } from './common/summary.ts'
-import { fileUri, webUrlOf } from './common/urls.ts'
+import { webUrlOf } from './common/urls.ts'
 import { adviceText, detailsOf, subjectText, waiverText } from './common/words.ts'
-
-const SCHEMA = 'https://json.schemastore.org/sarif-2.1.0.json'
 
 /** Scores that GitHub turns back into these words. */
 const SECURITY_SEVERITIES = new Map([
@@ -26,34 +35,31 @@ const SECURITY_SEVERITIES = new Map([
 const NON_BLOCKING = ':non-blocking'
 
 /** SARIF 2.1.0: a rule for each policy, and a result for each finding. */
-export function sarifReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
-  return chunked(linesOf(report, settings))
-}
-
-function* linesOf(report: ScanReport, { version, now }: ReportSettings): Generator<string> {
+export function sarifReport(
+  report: ScanReport,
+  { version, now }: ReportSettings,
+): Iterable<string> {
   const problems = problemsOf(report)
   const rules = rulesOf(report)
-  yield `{"$schema":"${SCHEMA}","version":"2.1.0","runs":[{"columnKind":"utf16CodeUnits",`
-  yield `"tool":{"driver":{"name":"countersign scan","version":${jsonText(version)},"rules":[`
-  yield* jsonItems(rules)
-  yield ']}},"invocations":[{'
-  yield `"executionSuccessful":${report.exitCode !== 2 && problems.length === 0},`
-  yield `"exitCode":${report.exitCode},"exitCodeDescription":${jsonText(summaryOf(report).sentence)},`
-  yield `"endTimeUtc":"${new Date(now).toISOString()}","toolExecutionNotifications":[`
-  yield* jsonItems([
-    ...problems.map((problem) => notificationOf('error', problem)),
-    ...plainNotices(report).map((notice) => notificationOf('note', notice)),
-  ])
-  yield ']}],"results":['
-  yield* jsonItems(resultsOf(report, rules))
-  yield ']}]}'
+  const invocation = {
+    executionSuccessful: report.exitCode !== 2 && problems.length === 0,
+    exitCode: report.exitCode,
+    exitCodeDescription: summaryOf(report).sentence,
+    endTimeUtc: new Date(now).toISOString(),
+    toolExecutionNotifications: [
+      ...problems.map((problem) => notificationOf('error', problem)),
+      ...plainNotices(report).map((notice) => notificationOf('note', notice)),
+    ],
+  }
+  const tool = { name: 'countersign scan', version }
+  return chunked(writeSarif({ tool, rules, invocation, results: resultsOf(report, rules) }))
 }
 
 /**
  * GitHub reads no suppressions, and ranks a result by the score of its rule instead of its level.
  * The findings of a policy with a score therefore get a rule without one if they do not block.
  */
-function rulesOf(report: ScanReport): { id: string }[] {
+function rulesOf(report: ScanReport): SarifRule[] {
   const lenient = new Set<string>()
   for (const { finding } of findingsOf(report, (each) => !isBlocking(each, report))) {
     lenient.add(finding.policy)
@@ -70,7 +76,7 @@ function scoreOf({ severity = '' }: ScanPolicy): string | undefined {
   return SECURITY_SEVERITIES.get(severity.toLowerCase())
 }
 
-function ruleOf(policy: ScanPolicy, id: string, score: string | undefined) {
+function ruleOf(policy: ScanPolicy, id: string, score: string | undefined): SarifRule {
   const { name, control, description } = policy
   return {
     id,
@@ -82,31 +88,29 @@ function ruleOf(policy: ScanPolicy, id: string, score: string | undefined) {
   }
 }
 
-function notificationOf(level: string, { message, place }: InputFault): object {
+function notificationOf(level: SarifLevel, { message, place }: InputFault): SarifNotification {
   return {
     level,
     message: sarifMessage(message),
-    locations: place && [{ physicalLocation: locationOf(place) }],
+    locations: place && [fileLocation(place)],
   }
 }
 
-function* resultsOf(report: ScanReport, rules: readonly { id: string }[]): Generator<object> {
-  const indices = new Map(rules.map(({ id }, index) => [id, index]))
+function* resultsOf(report: ScanReport, rules: readonly SarifRule[]): Generator<SarifResult> {
+  const ids = new Set(rules.map(({ id }) => id))
   const fingerprints = new Fingerprints()
   for (const { object, finding } of findingsOf(report, () => true)) {
     const { verdict, policy, check, binding, param, via, message, place, waiver } = finding
     const name = objectText(object)
     const lead = subjectText(object) + (verdict === 'unknown' ? ' is undecided' : '')
-    const isApart = !isBlocking(finding, report) && indices.has(policy + NON_BLOCKING)
-    const ruleId = isApart ? policy + NON_BLOCKING : policy
+    const isApart = !isBlocking(finding, report) && ids.has(policy + NON_BLOCKING)
     yield {
-      ruleId,
-      ruleIndex: indices.get(ruleId),
+      ruleId: isApart ? policy + NON_BLOCKING : policy,
       level: levelOf(finding, report),
       message: sarifMessage(`${lead}: ${message}`, ...detailsOf(finding)),
       locations: [
         {
-          physicalLocation: locationOf(place),
+          ...fileLocation(place),
           logicalLocations: [{ fullyQualifiedName: name, kind: 'resource' }],
         },
       ],
@@ -114,7 +118,6 @@ function* resultsOf(report: ScanReport, rules: readonly { id: string }[]): Gener
       partialFingerprints: {
         'countersignFinding/v1': fingerprints.of(object, policy, check, binding, param, via),
       },
-      // Either every result of a run has this member, or none.
       suppressions: waiver ? [suppressionOf(waiver)] : [],
       properties: { verdict, check, binding, param, via },
     }
@@ -122,36 +125,24 @@ function* resultsOf(report: ScanReport, rules: readonly { id: string }[]): Gener
 }
 
 /** An undecided check is an error too: the kind `open` can have no level, and viewers hide it. */
-function levelOf(finding: ScanFinding, report: ScanReport): string {
+function levelOf(finding: ScanFinding, report: ScanReport): SarifLevel {
   if (finding.waiver) return 'note'
   return isBlocking(finding, report) ? 'error' : 'warning'
 }
 
-function relatedLocations({ fields }: ScanFinding): object[] | undefined {
+function relatedLocations({ fields }: ScanFinding): SarifLocation[] | undefined {
   if (fields.length < 2) return undefined
   return fields.slice(1, MAX_RELATED_LOCATIONS + 1).map((field, index) => ({
     id: index + 1,
-    physicalLocation: locationOf(field.place),
+    ...fileLocation(field.place),
     message: sarifMessage(adviceText(field)),
   }))
 }
 
-function suppressionOf(waiver: FindingWaiver): object {
+function suppressionOf(waiver: FindingWaiver): SarifSuppression {
   return {
     kind: waiver.by === 'comment' ? 'inSource' : 'external',
     justification: printable(waiverText(waiver)),
-    location: waiver.place && { physicalLocation: locationOf(waiver.place) },
-  }
-}
-
-function locationOf({
-  file,
-  line,
-  column,
-  endColumn,
-}: InputPlace & { endColumn?: number }): object {
-  return {
-    artifactLocation: { uri: fileUri(file) },
-    region: { startLine: line, startColumn: column, endColumn },
+    location: waiver.place && fileLocation(waiver.place),
   }
 }

@@ -235,6 +235,7 @@ ${clusters}
     expect(runs[0].results).toEqual([
       {
         ruleId: 'POLICY_INVALID',
+        ruleIndex: 0,
         level: 'error',
         message: { text: 'spec.validations: Invalid value: "integer": must be of type array' },
         locations: [
