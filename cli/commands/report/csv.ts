@@ -1,4 +1,4 @@
-import { printable } from '#shared/reports/escape.ts'
+import { writeCsvRow } from '#shared/reports/csv.ts'
 import { messageOf } from './documents.ts'
 import { type Result, resourceName } from './fold.ts'
 import { reasonsAbout } from './reasons.ts'
@@ -27,10 +27,11 @@ const COLUMNS = [
 
 /** CSV (RFC 4180) with a header, one row for every image of every result; a result without images has one row. */
 export function* csvLines(results: readonly Result[]): Generator<string> {
-  yield line(COLUMNS)
+  yield writeCsvRow(COLUMNS)
   for (const result of results) {
     const images = result.images.length > 0 ? result.images : [undefined]
-    for (const image of images) yield line(COLUMNS.map((column) => cellOf(column, result, image)))
+    for (const image of images)
+      yield writeCsvRow(COLUMNS.map((column) => cellOf(column, result, image)))
   }
 }
 
@@ -62,18 +63,4 @@ function cellOf(
     default:
       return result[column] ?? ''
   }
-}
-
-function line(cells: readonly string[]): string {
-  return `${cells.map(cell).join(',')}\r\n`
-}
-
-/**
- * Escapes a cell, which is one line. A value that a spreadsheet would run as a formula gets a leading apostrophe,
- * because Pod authors control names and messages.
- */
-function cell(text: string): string {
-  const shown = printable(text, Number.POSITIVE_INFINITY)
-  const plain = /^\s*[=+\-@|%＝＋－＠]/u.test(shown) ? `'${shown}` : shown
-  return /[",]/.test(plain) ? `"${plain.replaceAll('"', '""')}"` : plain
 }
