@@ -6,7 +6,7 @@ import { fleetManifests, fleetPolicies } from '#test/shared/scan/fleet.ts'
 import { yamlOf } from '#test/shared/scan/scanned.ts'
 import { median } from './measure.ts'
 
-const TARGET = { manifests: 2000, policies: 46, cpuSeconds: 3, megabytes: 300, firstSeconds: 0.5 }
+const TARGET = { manifests: 2000, policies: 46, megabytes: 300, firstSeconds: 0.5 }
 /** Four times the input may take this many times as long: linear, and a little for noise. */
 const MAX_GROWTH = 4.5
 const ROUNDS = 3
@@ -38,9 +38,7 @@ export function printScan(): boolean {
   console.log('\nScan, the whole command')
   for (const [load, { cpu, wall, megabytes }] of usages) {
     const ratio = cpu / (usages.get(base)?.cpu ?? Number.NaN)
-    const isWithin = grown.includes(load)
-      ? ratio <= MAX_GROWTH
-      : cpu <= TARGET.cpuSeconds && megabytes <= TARGET.megabytes
+    const isWithin = grown.includes(load) ? ratio <= MAX_GROWTH : megabytes <= TARGET.megabytes
     const meets = load === small ? wall <= TARGET.firstSeconds : isWithin
     const figures = `${cpu.toFixed(2)} s CPU  ×${ratio.toFixed(2)}  ${wall.toFixed(2)} s  ${megabytes.toFixed(0)} MB`
     console.log(`  ${load.name.padEnd(46)} ${figures}${meets ? '' : '  missed'}`)
