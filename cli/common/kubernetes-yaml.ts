@@ -23,7 +23,7 @@ export function kubernetesYaml(value: unknown): string {
 }
 
 /** Escapes what Kubernetes' parser does not take, in YAML that has it in double quotes only. */
-export function escapeUnprintable(yaml: string): string {
+function escapeUnprintable(yaml: string): string {
   return yaml.replaceAll(UNPRINTABLE, escaped)
 }
 

@@ -48,8 +48,3 @@ function oneLine(text: string): string {
 export function formatOption(): Option {
   return new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text')
 }
-
-/** A number with its noun in singular or regular plural: `1 file`, `2 files`. */
-export function count(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? '' : 's'}`
-}

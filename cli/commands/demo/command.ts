@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { count, formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print } from '#cli/common/output.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { admissionData, scenarioText, type TextOptions } from './report.ts'
 import { type Played, play, type Scenario } from './scenario.ts'
@@ -85,10 +86,10 @@ function summaryText(io: Io, played: readonly Played[], ms: number): string {
   const verdict =
     wrong.length === 0
       ? green(
-          `${count(played.length, 'scenario')} in ${seconds} s, every verdict is the right one.`,
+          `${counted(played.length, 'scenario')} in ${seconds} s, every verdict is the right one.`,
         )
       : red(
-          `${wrong.length} of ${count(played.length, 'scenario')} came out wrong: ${wrong.join(', ')}`,
+          `${wrong.length} of ${counted(played.length, 'scenario')} came out wrong: ${wrong.join(', ')}`,
         )
   return `${bold(verdict)}\n${NEXT}`
 }

@@ -2,10 +2,10 @@ import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
-import { count } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { escapeOutput, ioFor } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { Diagnostic, LintResult } from './diagnostics.ts'
 import { lintPaths } from './paths.ts'
 import { toSarif } from './sarif.ts'
@@ -92,10 +92,10 @@ function lines(io: Io, diagnostics: readonly Diagnostic[], result: LintResult): 
     return `${place}: ${word}: ${text.replaceAll(/\s*\n\s*/g, ' ')}\n`
   })
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
-  const verdict = errors === 0 ? green('no faults') : red(count(errors, 'fault'))
+  const verdict = errors === 0 ? green('no faults') : red(counted(errors, 'fault'))
   const { files, policies } = summaryOf(result)
-  const looked = `${count(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
-  return `${texts.join('')}${looked}: ${verdict}, ${count(diagnostics.length - errors, 'warning')}\n`
+  const looked = `${counted(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
+  return `${texts.join('')}${looked}: ${verdict}, ${counted(diagnostics.length - errors, 'warning')}\n`
 }
 
 const HELP = `

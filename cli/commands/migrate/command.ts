@@ -2,10 +2,11 @@ import path from 'node:path'
 import { Command, Option } from 'commander'
 import { badInput } from '#cli/common/faults.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { count, formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print } from '#cli/common/output.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import { readSources } from './inputs.ts'
 import { inOrder, type MigratedPolicy, migrate } from './migration.ts'
 import type { MigrationNote, NoteLevel } from './notes.ts'
@@ -91,7 +92,7 @@ async function refuseChanges(files: readonly NewContent[]): Promise<void> {
     if ((await isThere(file)) && (await readTextIfThere(file)) !== content) changed.push(file)
   }
   if (changed.length === 0) return
-  const more = changed.length > 1 ? ` and ${count(changed.length - 1, 'other file')}` : ''
+  const more = changed.length > 1 ? ` and ${counted(changed.length - 1, 'other file')}` : ''
   throw badInput(`will not replace ${changed[0]}${more}: give --force, or another --out`)
 }
 
@@ -106,10 +107,10 @@ function textOf(
   const lines = [
     ...notes.map(noteLine),
     ...policies.map(({ file, actions, closed, cases }) => {
-      const facts = [...actions, count(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
+      const facts = [...actions, counted(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
       return `${dryRun ? 'would write' : 'wrote'} ${file} (${facts.join(', ')})`
     }),
-    `${made}: ${told('closed')} closed, ${told('omitted')} omitted, ${count(told('note'), 'note')}`,
+    `${made}: ${told('closed')} closed, ${told('omitted')} omitted, ${counted(told('note'), 'note')}`,
     ...(hasTests ? [`Next: countersign test ${path.join(out, 'tests')} --offline`] : []),
   ]
   return `${lines.join('\n')}\n`

@@ -4,6 +4,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { UNFINISHED_MIGRATION } from '#shared/policy/compile/migration-notes.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { contradiction } from '#shared/policy/document/unmatchable.ts'
+import { printable } from '#shared/reports/escape.ts'
 import { DemandWriter } from './demands.ts'
 import { indented, not, quoted } from './expression.ts'
 import type { MigrationNote } from './notes.ts'
@@ -125,14 +126,13 @@ function headOf({ title, origin }: PolicyPlan): string {
 /** A note on one line, as compilers write them. */
 export function noteLine({ file, line, column, level, path, message }: MigrationNote): string {
   const place = line > 0 ? `${file}:${line}:${column}` : file
-  return printable(`${place}: ${level}: ${path === '' ? '' : `${path}: `}${message}`)
+  return printable(
+    `${place}: ${level}: ${path === '' ? '' : `${path}: `}${message}`,
+    Number.POSITIVE_INFINITY,
+  )
 }
 
 /** A line break from the input must not end the comment. */
 function comment(text: string): string {
-  return `# ${printable(text).replaceAll(/(?=.{97})(.{40,96}) /g, '$1\n#   ')}\n`
-}
-
-function printable(text: string): string {
-  return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]+/gu, ' ')
+  return `# ${printable(text, Number.POSITIVE_INFINITY).replaceAll(/(?=.{97})(.{40,96}) /g, '$1\n#   ')}\n`
 }

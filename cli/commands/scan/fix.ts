@@ -1,10 +1,10 @@
 import { readFileSync, statSync } from 'node:fs'
 import { refuseInterrupted } from '#cli/common/faults.ts'
 import type { Io } from '#cli/common/io.ts'
-import { count } from '#cli/common/output.ts'
 import { decodeText, encodeLike, encodingOf } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { writeWhole } from '#cli/files/write.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { InputFault } from '#shared/apiserver/source.ts'
 import { unifiedDiff } from '#shared/scan/fix/diff.ts'
 import { fixFiles } from '#shared/scan/fix/files.ts'
@@ -83,7 +83,7 @@ function diffOf(changes: readonly Change[]) {
 
 function summary(verb: string, changes: readonly Change[]): InputFault {
   const fixed = changes.reduce((sum, change) => sum + change.fixed, 0)
-  return { message: `${verb} ${count(fixed, 'field')} in ${count(changes.length, 'file')}` }
+  return { message: `${verb} ${counted(fixed, 'field')} in ${counted(changes.length, 'file')}` }
 }
 
 /** The input gets the notes too, so that a further scan of it keeps them. */

@@ -1,5 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
-import { count, faultList } from '#cli/common/output.ts'
+import { faultList } from '#cli/common/output.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import { withLineEnds } from '#shared/reports/chunks.ts'
 import { type JunitCase, writeJunit } from '#shared/reports/junit.ts'
 import type { Row } from './judge.ts'
@@ -35,7 +36,8 @@ export function testText(io: Io, tests: readonly TestRun[]): string {
   const parts = tests.map(({ title, file, rows, others, error, faults = [] }) => {
     const head = `${bold(title)} ${dim(file)}\n`
     const wrong = error === undefined ? '' : `  ${red('error')} ${error}\n${faultList(faults)}`
-    const left = others > 0 ? dim(`  ${count(others, 'result')} of other policies left out\n`) : ''
+    const left =
+      others > 0 ? dim(`  ${counted(others, 'result')} of other policies left out\n`) : ''
     return `${head}${table(io, rows)}${left}${wrong}`
   })
   return `${parts.join('\n')}\n${totalText(io, tests)}`
@@ -65,10 +67,10 @@ function totalText(io: Io, tests: readonly TestRun[]): string {
   const parts = [
     green(`${passed} passed`) + without,
     failed > 0 ? red(`${failed} failed`) : '0 failed',
-    ...(errors > 0 ? [red(`${count(errors, 'test')} could not be run`)] : []),
-    ...(skipped > 0 ? [`${count(skipped, 'test')} of other policies left out`] : []),
+    ...(errors > 0 ? [red(`${counted(errors, 'test')} could not be run`)] : []),
+    ...(skipped > 0 ? [`${counted(skipped, 'test')} of other policies left out`] : []),
   ]
-  return `${count(tests.length, 'test')}: ${parts.join(', ')}\n`
+  return `${counted(tests.length, 'test')}: ${parts.join(', ')}\n`
 }
 
 /** The tests as JUnit XML: a suite for each test file, a case for each row. */

@@ -1,5 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
-import { count, faultList } from '#cli/common/output.ts'
+import { faultList } from '#cli/common/output.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
 import type { OutputFile } from './files.ts'
@@ -60,7 +61,7 @@ function webhookText(webhook: Webhook): string {
     failurePolicy,
     `${timeoutSeconds} s`,
     matchPolicy,
-    ...(matchConditions.length > 0 ? [count(matchConditions.length, 'condition')] : []),
+    ...(matchConditions.length > 0 ? [counted(matchConditions.length, 'condition')] : []),
   ]
   return `  ${name}  ${facts.join(', ')}\n    calls ${policiesText(webhook)}\n    about ${about}\n`
 }

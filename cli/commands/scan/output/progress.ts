@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { refuseInterrupted } from '#cli/common/faults.ts'
 import type { Io } from '#cli/common/io.ts'
-import { count } from '#cli/common/output.ts'
+import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
 
 /** How often a busy scan lets signals in, milliseconds. */
@@ -26,7 +26,8 @@ export function progressOn(io: Io, total: number, isQuiet: boolean): ScanPorts['
     tickAt = now + TICK_MS
     if (now >= showAt && !isQuiet) {
       showAt = now + everyMs
-      show(`scanning: ${count(objects, 'object')}, ${files} of ${count(total, 'file')}`)
+      const done = `${numberText(files)} of ${counted(total, 'file')}`
+      show(`scanning: ${counted(objects, 'object')}, ${done}`)
     }
     return setImmediate()
   }

@@ -1,6 +1,6 @@
-import { count } from '#cli/common/output.ts'
 import { overallVerdict } from '#shared/apiserver/display/data.ts'
 import { mostTelling } from '#shared/apiserver/display/focus.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { writeObject } from './object.ts'
 import { actorOf, writeRefusal } from './refusal.ts'
@@ -44,7 +44,7 @@ export function simulationText(
   sheet.gap()
   sheet.paragraph('', conclusion(worst, simulations.length), TONES[verdict])
   if (options.unsubmitted > 0)
-    sheet.line(['yellow', `Not submitted: ${count(options.unsubmitted, 'object')}; see Notes.`])
+    sheet.line(['yellow', `Not submitted: ${counted(options.unsubmitted, 'object')}; see Notes.`])
   if (!isTraced || explained.length < simulations.length)
     sheet.line(['dim', '--verbose traces every request.'])
   return sheet.toString()
@@ -110,7 +110,7 @@ function conclusion(worst: readonly Simulation[], total: number): string {
   if (first === undefined) return 'Nothing was submitted.'
   const { verdict, steps, refusedAt = -1 } = first.result
   if (verdict === 'undecided')
-    return `Undecided: it depends on ${count(suspectsOf(worst).length, 'webhook')} that could not be asked; see Suspects.`
+    return `Undecided: it depends on ${counted(suspectsOf(worst).length, 'webhook')} that could not be asked; see Suspects.`
   if (verdict === 'admitted') {
     const what = total > 1 ? `all ${total} requests` : first.title
     return `Admitted: ${[what, ...caveatsOf(worst)].join('; ')}.`
@@ -136,6 +136,6 @@ function caveatsOf(simulations: readonly Simulation[]): string[] {
     'unchecked namespaceSelector': skippedOnAGuess(simulations),
   }
   return Object.entries(found).flatMap(([what, { length }]) =>
-    length > 0 ? count(length, what) : [],
+    length > 0 ? counted(length, what) : [],
   )
 }

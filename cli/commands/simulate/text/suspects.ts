@@ -1,4 +1,4 @@
-import { count } from '#cli/common/output.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '#shared/limits/api-server.ts'
@@ -40,7 +40,7 @@ export function writeSuspects(sheet: Sheet, simulations: readonly Simulation[]):
   if (first === undefined) return
   sheet.heading(
     'Suspects',
-    `(${count(suspects.length, 'matching webhook')} that could not be asked)`,
+    `(${counted(suspects.length, 'matching webhook')} that could not be asked)`,
   )
   sheet.some(suspects, MAX_SUSPECTS, '  ', (suspect) => writeSuspect(sheet, suspect))
   if (suspects.length > 1) writeTimeLimits(sheet, simulations)
