@@ -13,7 +13,7 @@ import { startRelay } from './relay.ts'
 export interface Platform {
   bundles: readonly BundleName[]
   /** Runs what a build wrote into this folder. */
-  run(outDir: string, surroundings: Surroundings): Promise<Running>
+  run(outDir: string, surroundings: Pick<Surroundings, 'env' | 'fetch'>): Promise<Running>
 }
 
 interface Running {
@@ -29,7 +29,10 @@ const HOSTS = [
   'public.ecr.aws',
   'registry-1.docker.io',
   'registry.k8s.io',
-  'kms.eu-central-1.amazonaws.com',
+  '*.eu-central-1.amazonaws.com',
+  '*.ecr-fips.eu-central-1.amazonaws.com',
+  '*.s3-fips.eu-central-1.amazonaws.com',
+  '*.dkr.ecr.eu-central-1.amazonaws.com',
   '*.example.com',
 ]
 
