@@ -14,8 +14,8 @@ import { type NodeServer, type ServerTls, startConnectionServer } from '#functio
 import { warmUp } from '#functions/runtimes/warm-up.ts'
 import { BUNDLE_TICK_MS, REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
-import { type Samples, series } from './exposition.ts'
-import { LogMetrics } from './metrics.ts'
+import { WorkerMetrics } from './metrics.ts'
+import type { Samples } from './samples.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 
 /** What a process needs to answer reviews. */
@@ -71,7 +71,7 @@ async function prepare(
   write: LogPort,
   serverBundles?: ServerBundles,
 ) {
-  const metrics = settings.metrics && new LogMetrics(deployment.config)
+  const metrics = settings.metrics && new WorkerMetrics(deployment.config)
   const log: LogPort = (record) => {
     metrics?.count(record)
     write(record)
@@ -87,12 +87,7 @@ async function prepare(
     const ticks = setInterval(() => void app.refresh(), BUNDLE_TICK_MS)
     return {
       useTls: server.useTls,
-      samples: async () => ({
-        ...metrics?.samples(),
-        ...app.samples(),
-        [series('requests_in_flight')]: server.requests.size,
-        ...processSamples(),
-      }),
+      samples: async () => (await metrics?.read(server.requests.size, app.bundle)) ?? [],
       async stop() {
         app.isStopping = true
         await setTimeout(settings.shutdownDelayMs)
@@ -117,12 +112,12 @@ async function prepare(
 /** Adds readiness and graceful shutdown to the app. */
 class ServerApp implements App {
   isStopping = false
+  bundle: BundleState | undefined
   readonly #deployment: Deployment
   readonly #platform: Platform
   readonly #app: App & Partial<RefreshableApp>
   readonly #lastWork: (() => Promise<unknown>)[] = []
   readonly #background = new Set<Promise<void>>()
-  #bundle: BundleState | undefined
   /** The server stays ready after the bundle expires, so that callers get a denial with a reason. */
   #hadPolicies = false
 
@@ -140,8 +135,8 @@ class ServerApp implements App {
 
   async refresh(): Promise<void> {
     try {
-      this.#bundle = await this.#app.refresh?.()
-      this.#hadPolicies ||= this.#bundle?.hasPolicies ?? true
+      this.bundle = await this.#app.refresh?.()
+      this.#hadPolicies ||= this.bundle?.hasPolicies ?? true
     } catch (thrown) {
       logFault(this.#platform.log, thrown, 'refreshing the policies')
     }
@@ -165,15 +160,6 @@ class ServerApp implements App {
     await Promise.all(this.#lastWork.map((work) => work()))
   }
 
-  samples(): Samples {
-    if (this.#bundle === undefined) return {}
-    const { sequence = 0, confirmedAt } = this.#bundle
-    return {
-      [series('policy_bundle_sequence')]: sequence,
-      [series('policy_bundle_age_seconds')]: (Date.now() - confirmedAt) / 1000,
-    }
-  }
-
   readonly #afterAnswer = (work: Promise<void>): void => {
     this.#background.add(work)
     void work.then(() => this.#background.delete(work))
@@ -182,14 +168,5 @@ class ServerApp implements App {
   #notReady(): string | undefined {
     if (this.isStopping) return 'stopping'
     return this.#hadPolicies ? undefined : 'no policy bundle yet'
-  }
-}
-
-function processSamples(): Samples {
-  const { user, system } = process.cpuUsage()
-  return {
-    [series('workers')]: 1,
-    [series('cpu_seconds_total')]: (user + system) / 1e6,
-    [series('resident_memory_bytes')]: process.memoryUsage.rss(),
   }
 }

@@ -1,14 +1,16 @@
+import type { Gauge } from 'prom-client'
 import type { Config } from '#functions/deployment/config.ts'
-import { type MetricName, type Samples, series } from './exposition.ts'
+import type { BundleState } from '#functions/policy-bundle/refresher.ts'
+import { Metrics, type Samples } from './samples.ts'
 
-/** Milliseconds, from a sealed review to the longest timeout of a webhook. */
-const BUCKETS_MS = [1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000]
+/** Seconds, from a sealed review to the longest timeout of a webhook. */
+const BUCKETS = [0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30]
 
 const OUTCOMES = [
-  ['allow', 'none'],
-  ['deny', 'rejected'],
-  ['deny', 'inconclusive'],
-] as const
+  { verdict: 'allow', cause: 'none' },
+  { verdict: 'deny', cause: 'rejected' },
+  { verdict: 'deny', cause: 'inconclusive' },
+]
 
 /** The members of a `decision` record that are counted. */
 interface Decided {
@@ -20,115 +22,143 @@ interface Decided {
   seal?: string
   calls?: { registry?: number; kms?: number }
   policies?: readonly { policy: string; status: string }[]
-  error?: unknown
 }
 
-/** The counts of one phase of one cluster. Two words with a space between them make a key. */
-class PhaseCounts {
-  readonly outcomes = new Map(OUTCOMES.map((words) => [words.join(' '), 0]))
-  readonly policies = new Map<string, number>()
-  readonly seals = new Map<string, number>()
-  /** Not cumulative; the last is for all that took longer. */
-  readonly buckets = new Float64Array(BUCKETS_MS.length + 1)
-  ms = 0
-  registry = 0
-  kms = 0
-
-  add({ verdict, cause = 'none', ms, seal, calls, policies = [] }: Decided): void {
-    increase(this.outcomes, `${verdict} ${cause}`)
-    for (const { policy, status } of policies) increase(this.policies, `${policy} ${status}`)
-    // The reason after the colon is free text.
-    if (seal !== undefined) increase(this.seals, seal.split(':', 1)[0] ?? '')
-    let at = 0
-    while (ms > (BUCKETS_MS[at] ?? Number.POSITIVE_INFINITY)) at++
-    this.buckets[at] = (this.buckets[at] ?? 0) + 1
-    // The clock may be set back during a review.
-    this.ms += Math.max(0, ms)
-    this.registry += calls?.registry ?? 0
-    this.kms += calls?.kms ?? 0
-  }
-
-  *samples(labels: { cluster: string; phase: string }): Generator<[string, number]> {
-    for (const [key, count] of this.outcomes) {
-      const [verdict, cause] = key.split(' ')
-      yield [series('reviews_total', { ...labels, verdict, cause }), count]
-    }
-    for (const [key, count] of this.policies) {
-      const [policy, status] = key.split(' ')
-      yield [series('policy_results_total', { ...labels, policy, status }), count]
-    }
-    for (const [seal, count] of this.seals)
-      yield [series('seals_total', { ...labels, seal }), count]
-    let total = 0
-    for (const [at, count] of this.buckets.entries()) {
-      const ms = BUCKETS_MS[at]
-      total += count
-      const le = ms === undefined ? '+Inf' : ms / 1000
-      yield [series('review_duration_seconds_bucket', { ...labels, le }), total]
-    }
-    yield [series('review_duration_seconds_sum', labels), this.ms / 1000]
-    yield [series('review_duration_seconds_count', labels), total]
-    yield [series('registry_calls_total', labels), this.registry]
-    yield [series('kms_calls_total', labels), this.kms]
-  }
+/** Declares the number of workers, to which each adds one. */
+export function declareWorkers(metrics: Metrics): Gauge {
+  return metrics.gauge('workers', 'Processes that answer reviews.')
 }
+
+const PHASE = ['cluster', 'phase']
 
 /**
- * Counts the log records of one process. Labels are names from the config and the policies, or
- * words of our own: nothing that a caller chooses.
+ * The metrics of a process that answers reviews, counted from its log records. Labels are names from
+ * the config and the policies, or words of our own: nothing that a caller chooses.
  */
-export class LogMetrics {
-  readonly #phases = new Map<string, PhaseCounts>()
-  /** By series. */
-  readonly #others = new Map<string, number>()
+export class WorkerMetrics {
+  readonly #all = new Metrics()
+  readonly #reviews = this.#all.counter('reviews_total', 'Reviews answered.', [
+    ...PHASE,
+    'verdict',
+    'cause',
+  ])
+  readonly #duration = this.#all.histogram(
+    'review_duration_seconds',
+    'Time from a request to its answer.',
+    PHASE,
+    BUCKETS,
+  )
+  readonly #policyResults = this.#all.counter(
+    'policy_results_total',
+    'Results of single policies, enforced or not.',
+    [...PHASE, 'policy', 'status'],
+  )
+  readonly #seals = this.#all.counter('seals_total', 'Reviews by what became of their seal.', [
+    ...PHASE,
+    'seal',
+  ])
+  readonly #registryCalls = this.#all.counter('registry_calls_total', 'Calls to registries.', PHASE)
+  readonly #kmsCalls = this.#all.counter('kms_calls_total', 'Calls to key services.', PHASE)
+  readonly #refused = this.#all.counter('refused_total', 'Callers that were not let in.', [
+    'cluster',
+    'refusal',
+  ])
+  readonly #errors = this.#all.counter(
+    'faults_total',
+    'Reviews that ended in an error, and internal errors.',
+  )
+  readonly #droppedEvents = this.#all.counter(
+    'events_dropped_total',
+    'Policy events that a sink did not get.',
+  )
+  readonly #bundleErrors = this.#all.counter(
+    'policy_bundle_faults_total',
+    'Refreshes of the policy bundle that failed or were refused.',
+  )
+  readonly #bundleSequence = this.#all.gauge(
+    'policy_bundle_sequence',
+    'Lowest sequence that a worker uses; 0 without a bundle.',
+    { aggregator: 'min' },
+  )
+  readonly #bundleAge = this.#all.gauge(
+    'policy_bundle_age_seconds',
+    'Longest time since a worker had a successful refresh.',
+    { aggregator: 'max' },
+  )
+  readonly #inFlight = this.#all.gauge('requests_in_flight', 'Requests that are being answered.')
+  readonly #cpu = this.#all.counter(
+    'cpu_seconds_total',
+    'CPU time of the processes that answer reviews.',
+  )
+  readonly #memory = this.#all.gauge(
+    'resident_memory_bytes',
+    'Resident memory of the processes that answer reviews.',
+  )
 
   /** What alerts watch starts at zero: `rate` cannot see the first step of a new series. */
   constructor({ clusters, policyBundle, events }: Config) {
-    for (const { name, imageReview } of clusters) {
-      for (const phase of ['mutate', 'validate']) this.#of(name, phase)
-      if (imageReview !== undefined) this.#of(name, 'image-review')
+    for (const { name: cluster, imageReview } of clusters) {
+      for (const phase of ['mutate', 'validate', ...(imageReview ? ['image-review'] : [])]) {
+        const labels = { cluster, phase }
+        for (const outcome of OUTCOMES) this.#reviews.inc({ ...labels, ...outcome }, 0)
+        this.#duration.zero(labels)
+        this.#registryCalls.inc(labels, 0)
+        this.#kmsCalls.inc(labels, 0)
+      }
     }
-    this.#add('faults_total', 0)
-    if (policyBundle !== undefined) this.#add('policy_bundle_faults_total', 0)
-    if (events?.sinks.length) this.#add('events_dropped_total', 0)
+    this.#errors.inc(0)
+    if (policyBundle !== undefined) this.#bundleErrors.inc(0)
+    if (events?.sinks.length) this.#droppedEvents.inc(0)
+    declareWorkers(this.#all).set(1)
   }
 
   count(record: Readonly<Record<string, unknown>>): void {
     const { event, error, cluster, refusal } = record
     if (event === 'decision') {
       // The log middleware writes these members into every decision.
-      const decided = record as unknown as Decided
-      this.#of(decided.cluster, decided.phase).add(decided)
-      if (error !== undefined) this.#add('faults_total', 1)
-    } else if (event === 'refused') this.#add('refused_total', 1, { cluster, refusal })
-    else if (event === 'fault') this.#add('faults_total', 1)
-    else if (event === 'sink') this.#add('events_dropped_total', Number(record.dropped))
-    else if (event === 'policy-bundle' && error) this.#add('policy_bundle_faults_total', 1)
+      this.#countDecision(record as unknown as Decided)
+      if (error !== undefined) this.#errors.inc()
+    } else if (event === 'refused') {
+      this.#refused.inc({
+        ...(typeof cluster === 'string' && { cluster }),
+        refusal: String(refusal),
+      })
+    } else if (event === 'fault') this.#errors.inc()
+    else if (event === 'sink') this.#droppedEvents.inc(Number(record.dropped))
+    else if (event === 'policy-bundle' && error) this.#bundleErrors.inc()
   }
 
-  samples(): Samples {
-    const ofPhases = [...this.#phases].flatMap(([key, counts]) => {
-      const [cluster = '', phase = ''] = key.split(' ')
-      return [...counts.samples({ cluster, phase })]
-    })
-    return Object.fromEntries([...ofPhases, ...this.#others])
-  }
-
-  #of(cluster: string, phase: string): PhaseCounts {
-    const key = `${cluster} ${phase}`
-    let counts = this.#phases.get(key)
-    if (counts === undefined) {
-      counts = new PhaseCounts()
-      this.#phases.set(key, counts)
+  read(requestsInFlight: number, bundle: BundleState | undefined): Promise<Samples> {
+    const { user, system } = process.cpuUsage()
+    this.#cpu.reset()
+    this.#cpu.inc((user + system) / 1e6)
+    this.#memory.set(process.memoryUsage.rss())
+    this.#inFlight.set(requestsInFlight)
+    if (bundle !== undefined) {
+      this.#bundleSequence.set(bundle.sequence ?? 0)
+      this.#bundleAge.set((Date.now() - bundle.confirmedAt) / 1000)
     }
-    return counts
+    return this.#all.read()
   }
 
-  #add(name: MetricName, by: number, labels?: Record<string, unknown>): void {
-    increase(this.#others, series(name, labels), by)
+  #countDecision({
+    cluster,
+    phase,
+    verdict,
+    cause = 'none',
+    ms,
+    seal,
+    calls,
+    policies = [],
+  }: Decided): void {
+    this.#reviews.inc({ cluster, phase, verdict, cause })
+    for (const { policy, status } of policies)
+      this.#policyResults.inc({ cluster, phase, policy, status })
+    // The reason after the colon is free text.
+    if (seal !== undefined) this.#seals.inc({ cluster, phase, seal: seal.split(':', 1)[0] ?? '' })
+    // The clock may be set back during a review.
+    this.#duration.observe({ cluster, phase }, Math.max(0, ms) / 1000)
+    if (calls?.registry) this.#registryCalls.inc({ cluster, phase }, calls.registry)
+    if (calls?.kms) this.#kmsCalls.inc({ cluster, phase }, calls.kms)
   }
-}
-
-function increase(counts: Map<string, number>, key: string, by = 1): void {
-  counts.set(key, (counts.get(key) ?? 0) + by)
 }

@@ -12,9 +12,10 @@ import {
 } from '#shared/limits/server.ts'
 import { NewestBundle } from './bundles.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { merged, type Samples, series, withoutGauges } from './exposition.ts'
 import type { Answering, InstancePlan } from './instance.ts'
 import type { ServerLog } from './log.ts'
+import { declareWorkers } from './metrics.ts'
+import { Metrics, mergeSamples, type Samples, withoutGauges } from './samples.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 import { type FromWorker, type ToWorker, WORKER_VARIABLE } from './worker.ts'
 
@@ -57,7 +58,13 @@ class Pool implements Answering {
     tell(member, { kind: 'confirm' })
   })
   #tls: ServerTls | undefined
-  #ofEnded: Samples = { [series('worker_exits_total')]: 0, [series('workers')]: 0 }
+  readonly #metrics = new Metrics()
+  readonly #exits = this.#metrics.counter(
+    'worker_exits_total',
+    'Workers that ended while the server ran.',
+  )
+  /** The totals of the workers that have ended. */
+  #ofEnded: Samples = []
   #state: 'starting' | 'running' | 'stopping' = 'starting'
 
   constructor({ deployment, settings, tls }: InstancePlan, output: ServerLog) {
@@ -65,6 +72,9 @@ class Pool implements Answering {
     this.#settings = settings
     this.#tls = tls
     this.#output = output
+    // Both are there even while no worker is.
+    this.#exits.inc(0)
+    declareWorkers(this.#metrics).set(0)
   }
 
   async start(config: string): Promise<void> {
@@ -96,7 +106,9 @@ class Pool implements Answering {
 
   async samples(): Promise<Samples> {
     await Promise.all([...this.#members].filter(({ hears }) => hears).map(askForSamples))
-    return merged([this.#ofEnded, ...[...this.#members].map(({ samples }) => samples)])
+    const own = await this.#metrics.read()
+    const living = [...this.#members].map(({ samples }) => samples)
+    return mergeSamples([own, this.#ofEnded, ...living])
   }
 
   async stop(): Promise<boolean> {
@@ -128,7 +140,7 @@ class Pool implements Answering {
     const ended = new Promise<boolean>((resolve) =>
       worker.process.once('close', (code) => resolve(code === 0)),
     )
-    const member: Member = { worker, hears: false, samples: {}, onSamples: new Set(), ended }
+    const member: Member = { worker, hears: false, samples: [], onSamples: new Set(), ended }
     this.#members.add(member)
     this.#passLines(worker)
     let reason: string | undefined
@@ -168,8 +180,8 @@ class Pool implements Answering {
     const isStopping = this.#state === 'stopping'
     this.#members.delete(member)
     this.#dispatcher.remove(member)
-    const exits = { [series('worker_exits_total')]: isStopping ? 0 : 1 }
-    this.#ofEnded = merged([this.#ofEnded, withoutGauges(member.samples), exits])
+    if (!isStopping) this.#exits.inc()
+    this.#ofEnded = mergeSamples([this.#ofEnded, withoutGauges(member.samples)])
     if (isStopping) return
     const restartMs = Math.min(WORKER_RESTART_MS * 2 ** failures, MAX_WORKER_RESTART_MS)
     const { pid } = member.worker.process

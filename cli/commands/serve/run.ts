@@ -11,11 +11,11 @@ import type { Fault } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
-import { exposition, type Samples, series } from './exposition.ts'
 import { type Answering, startInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
 import { startPool } from './pool.ts'
 import { refuseUnfit } from './preflight.ts'
+import { formatSamples, Metrics, type Samples } from './samples.ts'
 import { type ServeOptions, type ServeSettings, settingsOf } from './settings.ts'
 import { followTls, readTls } from './tls.ts'
 import { isWorker, work } from './worker.ts'
@@ -40,12 +40,16 @@ async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
   const output = new ServerLog(io)
   const { log } = output
   const about = { version: packageVersion(), deployment: deployment.hash.slice(0, 12) }
-  const own: Samples = { [series('info', about)]: 1 }
+  const own = new Metrics()
+  const labelNames = Object.keys(about)
+  own
+    .gauge('info', 'The version, and the hash of config and policies.', { labelNames })
+    .set(about, 1)
   let answering: Answering | undefined
-  const metrics = await serveMetrics(settings, async () => ({
-    ...(await answering?.samples()),
-    ...own,
-  }))
+  const metrics = await serveMetrics(settings, async () => [
+    (await answering?.samples()) ?? [],
+    await own.read(),
+  ])
   const flush = () => output.flush()
   process.once('exit', flush)
   const over = new AbortController()
@@ -56,14 +60,17 @@ async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
       ? startPool(plan, output, options.config)
       : startInstance(plan, io.env, log))
     if (tlsFiles && tls) {
-      const expiry = series('tls_certificate_expiry_timestamp_seconds')
-      own[expiry] = Date.parse(tls.certificate.notAfter) / 1000
+      const expiry = own.gauge(
+        'tls_certificate_expiry_timestamp_seconds',
+        'When the certificate in use expires.',
+      )
+      expiry.set(Date.parse(tls.certificate.notAfter) / 1000)
       void followTls(tlsFiles, tls, {
         signal: over.signal,
         log: countingReloads(own, log),
         use: ({ pem, certificate }) => {
           answering?.useTls(pem)
-          own[expiry] = Date.parse(certificate.notAfter) / 1000
+          expiry.set(Date.parse(certificate.notAfter) / 1000)
         },
       })
     }
@@ -108,12 +115,11 @@ function logNotes(
   }
 }
 
-function countingReloads(samples: Samples, log: LogPort): LogPort {
-  const keyOf = (outcome: unknown) => series('tls_reloads_total', { outcome })
-  for (const outcome of ['swapped', 'refused']) samples[keyOf(outcome)] = 0
+function countingReloads(metrics: Metrics, log: LogPort): LogPort {
+  const reloads = metrics.counter('tls_reloads_total', 'Changes of the TLS files.', ['outcome'])
+  for (const outcome of ['swapped', 'refused']) reloads.inc({ outcome }, 0)
   return (record) => {
-    const key = keyOf(record.outcome)
-    samples[key] = (samples[key] ?? 0) + 1
+    reloads.inc({ outcome: String(record.outcome) })
     log(record)
   }
 }
@@ -122,12 +128,12 @@ const EXPOSITION = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' 
 
 async function serveMetrics(
   { metrics }: ServeSettings,
-  samples: () => Promise<Samples>,
+  samples: () => Promise<Samples[]>,
 ): Promise<NodeServer | undefined> {
   if (metrics === undefined) return undefined
   const hono = new Hono<Env>()
   hono.all('/metrics', async () =>
-    respond({ status: 200, headers: EXPOSITION, body: exposition(await samples()) }),
+    respond({ status: 200, headers: EXPOSITION, body: await formatSamples(await samples()) }),
   )
   hono.notFound(() => respond(textReply(404, 'see /metrics\n')))
   hono.onError(() => respond(INTERNAL_ERROR))

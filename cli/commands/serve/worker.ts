@@ -5,9 +5,9 @@ import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/runtimes/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { type BundleAnswer, type BundleQuestion, PrimaryBundles } from './bundles.ts'
-import type { Samples } from './exposition.ts'
 import { startWorkerInstance, type WorkerInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
+import type { Samples } from './samples.ts'
 import type { ServeSettings } from './settings.ts'
 
 /** Tells our workers from those of a process manager, which are Node's cluster workers too. */
@@ -81,7 +81,7 @@ export async function work(io: Io): Promise<ExitCode> {
       else if (message.kind === 'confirm') await confirm()
       else if (message.kind === 'bundle') bundles.receive(message)
       else if (message.kind === 'tls') (await started)?.useTls(message.tls)
-      else await tell({ kind: 'samples', samples: (await (await started)?.samples()) ?? {} })
+      else await tell({ kind: 'samples', samples: (await (await started)?.samples()) ?? [] })
     })
     io.signal.addEventListener('abort', () => stop())
     if (io.signal.aborted) stop()
@@ -89,7 +89,7 @@ export async function work(io: Io): Promise<ExitCode> {
   })
   const instance = await started
   const isWhole = (await instance?.stop()) ?? true
-  await tell({ kind: 'samples', samples: (await instance?.samples()) ?? {} })
+  await tell({ kind: 'samples', samples: (await instance?.samples()) ?? [] })
   output.flush()
   cluster.worker?.disconnect()
   return isWhole ? 0 : 1

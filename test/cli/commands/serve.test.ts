@@ -173,7 +173,7 @@ describe('serve', () => {
     const of = '{cluster="prod",phase="validate"'
     expect(total(metrics, `reviews_total${of},verdict="allow"`)).toBe(1)
     expect(total(metrics, `policy_results_total${of},policy="tags",status="fail"}`)).toBe(1)
-    expect(total(metrics, `review_duration_seconds_bucket${of},le="+Inf"}`)).toBe(3)
+    expect(total(metrics, `review_duration_seconds_bucket{le="+Inf",${of.slice(1)}}`)).toBe(3)
     expect(total(metrics, 'refused_total')).toBe(2)
     expect(metrics).not.toContain('made-up')
     expect(await server.end()).toBe(0)
