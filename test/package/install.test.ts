@@ -58,7 +58,9 @@ describe('the packed file', () => {
 
   test('has every template for deploying', () => {
     const tracked = home.output('git', '-C', ROOT, 'ls-files', 'infra').split('\n')
-    const templates = tracked.filter((file) => /^infra\/(?!kinds|github-action)[^/]+\//.test(file))
+    const templates = tracked.filter((file) =>
+      /^infra\/(?!scripts|github-action)[^/]+\//.test(file),
+    )
     expect(templates).not.toEqual([])
     expect(templates.filter((file) => !existsSync(installed(file)))).toEqual([])
   })
