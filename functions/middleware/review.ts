@@ -105,10 +105,9 @@ export function readReviewBody<Variables extends ConcurrencyVariables>(
   c: Context<Env<Variables>>,
   maxBodyBytes: number,
 ): Promise<Body> {
-  const { cluster, deadline, slot } = c.var
-  const limit = Math.min(maxBodyBytes, cluster.limits?.bodyBytes ?? maxBodyBytes)
+  const limit = Math.min(maxBodyBytes, c.get('cluster').limits?.bodyBytes ?? maxBodyBytes)
   const sent = { type: c.req.header('content-type'), body: c.env.body }
-  return readBody(sent, limit, deadline.signal, slot)
+  return readBody(sent, limit, c.get('deadline').signal, c.get('slot'))
 }
 
 function parseBody(
@@ -250,6 +249,6 @@ function respondToUid(
   const decision = finalizeDecision(details.decision, c.get('cluster'), policySet)
   // The result of toReview is JSON by construction; interfaces just have no index signature.
   const text = stringifyJson(toReview(uid, decision, c.get('phase')) as unknown as JsonValue)
-  c.set('outcome', { ...details, decision, scope, policies, policySet })
+  c.set('outcome', Object.assign(details, { decision, scope, policies, policySet }))
   return respond(jsonReply(text))
 }

@@ -120,7 +120,7 @@ async function pinTags(
   const pins = planPins(matched, view, await selectKeepingTags(matched.policies, view, run))
   const pinning = await resolvePins(pins, run.inquiry)
   const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
-  return { ...pinning, pins, view: patchView(view, patches) }
+  return { pins, view: patchView(view, patches), ...pinning }
 }
 
 interface Evaluation {

@@ -49,7 +49,10 @@ async function validate(view: RequestView, run: EngineRun): Promise<EngineDecisi
   const explained = await explainFailures(evaluation, view, seal, run)
   const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
   const decision = verdictOn(findings, run.inquiry, seal.use)
-  return { ...decision, warnings: [...decision.warnings, ...warnOfSkipped(matched, view)] }
+  const warnings = warnOfSkipped(matched, view)
+  return warnings.length === 0
+    ? decision
+    : { ...decision, warnings: [...decision.warnings, ...warnings] }
 }
 
 interface Matched extends Applied {
@@ -65,7 +68,7 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched
   const { call, isolate } = run
   const selected = await isolate.select(view.request, call)
   const isNew = await bringsImages(selected, view)
-  const concerned = await policiesToJudge(selected, view, { ...run, isNew })
+  const concerned = await policiesToJudge(selected, view, isNew, run)
   const { policies, exemptions, findings } = await applyPolicies(concerned, view, run)
   const skipped = selected.filter((each) => !concerned.includes(each))
   const needsSeal =
@@ -158,7 +161,8 @@ function isPass({ status }: Finding): boolean {
 export async function policiesToJudge(
   selected: readonly PreparedPolicy[],
   view: RequestView,
-  { isNew, ...run }: EngineRun & { isNew: boolean },
+  isNew: boolean,
+  run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
   let concerned = selected
   if (isControllerOwned(view.request) || isEmptyReplicaSet(view.request)) {

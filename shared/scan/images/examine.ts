@@ -35,7 +35,7 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   const { view, isolate, call } = exam
   const selected = await isolate.select(view.request, call)
   const isNew = await bringsImages(selected, view)
-  const concerned = await policiesToJudge(selected, view, { ...exam, isNew })
+  const concerned = await policiesToJudge(selected, view, isNew, exam)
   const why = isControllerOwned(view.request)
     ? 'a controller owns the object'
     : 'the ReplicaSet has no replicas'
