@@ -137,9 +137,9 @@ describe('compare', () => {
 
   test.each<[BundleReport & Timings, string[]]>([
     [fits, []],
-    [{ ...fits, loadMs: 999, firstAnswerMs: 65 }, []],
+    [{ ...fits, loadMs: 999, firstAnswerMs: 75 }, []],
     [{ ...fits, eagerBytes: 171_000 }, ['171 KB loaded at the start, at most 170 KB']],
-    [{ ...fits, firstAnswerMs: 65.04 }, ['65.0 ms to the first answer, at most 65 ms']],
+    [{ ...fits, firstAnswerMs: 75.04 }, ['75.0 ms to the first answer, at most 75 ms']],
     [
       { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, firstAnswerMs: 140 },
       ['400 KB loaded at the start, at most 400 KB'],
