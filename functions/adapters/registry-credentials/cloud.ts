@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { isJsonObject as isObject } from '#shared/json.ts'
+import { isJsonObject } from '#shared/json.ts'
 import {
   MAX_TOKEN_BYTES,
   REGISTRY_CALL_TIMEOUT_MS,
@@ -81,7 +81,7 @@ function read(body: Uint8Array, what: string): RegistryObject | undefined {
  */
 function errorOf(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
-  const first = Array.isArray(errors) && isObject(errors[0]) ? field(errors[0], 'code') : undefined
+  const first = Array.isArray(errors) && isJsonObject(errors[0]) ? field(errors[0], 'code') : undefined
   const found = field(answer, 'error') ?? first
   const code = typeof found === 'string' ? found : ''
   return /^[A-Za-z_]{1,60}$/.test(code) ? code : ''

@@ -1,4 +1,4 @@
-import { isRecord as isObject } from '#shared/json.ts'
+import { isRecord } from '#shared/json.ts'
 import type { LabelSelector, MatchConstraints, ResourceRule } from '#shared/policy/types.ts'
 import { among, type ShapeGuard } from './guards.ts'
 
@@ -19,7 +19,7 @@ const optional =
 function objectOf<T>(members: Members<T>): ShapeGuard {
   const checks = new Map<string, ShapeGuard>(Object.entries(members))
   return (value) => {
-    if (!isObject(value)) return false
+    if (!isRecord(value)) return false
     const own = new Map<string, unknown>(Object.entries(value))
     return (
       [...own.keys()].every((name) => checks.has(name)) &&
@@ -28,7 +28,7 @@ function objectOf<T>(members: Members<T>): ShapeGuard {
   }
 }
 
-const isLabels: ShapeGuard = (value) => isObject(value) && Object.values(value).every(isText)
+const isLabels: ShapeGuard = (value) => isRecord(value) && Object.values(value).every(isText)
 
 const isRequirement = objectOf<NonNullable<LabelSelector['matchExpressions']>[number]>({
   key: isText,

@@ -1,11 +1,11 @@
-import { isRecord as isObject } from '#shared/json.ts'
+import { isRecord } from '#shared/json.ts'
 import type { CompiledPolicy, PolicyAttestor } from '#shared/policy/types.ts'
 import { isConstraints } from './constraints.ts'
 import { among, type ShapeGuard } from './guards.ts'
 
 const isText: ShapeGuard = (value) => typeof value === 'string' && value !== ''
 const isFlag: ShapeGuard = (value) => typeof value === 'boolean'
-const isList: ShapeGuard = (value) => Array.isArray(value) && value.every(isObject)
+const isList: ShapeGuard = (value) => Array.isArray(value) && value.every(isRecord)
 const isSeconds: ShapeGuard = (value) => Number.isInteger(value)
 const isActions: ShapeGuard = (value) =>
   Array.isArray(value) && value.length > 0 && value.every(among('Deny', 'Audit', 'Warn'))
@@ -22,7 +22,7 @@ const ATTESTOR_KINDS: Readonly<Record<PolicyAttestor['kind'], true>> = {
 const isAttestors: ShapeGuard = (value) =>
   Array.isArray(value) &&
   value.every((each) => {
-    const { kind } = isObject(each) ? each : {}
+    const { kind } = isRecord(each) ? each : {}
     return typeof kind === 'string' && Object.hasOwn(ATTESTOR_KINDS, kind)
   })
 
@@ -55,7 +55,7 @@ const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
 const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, ShapeGuard>> = {
   namespace: isText,
   autogen: among('defaults', 'cronjobs'),
-  credentials: isObject,
+  credentials: isRecord,
   timeoutSeconds: isSeconds,
 }
 
