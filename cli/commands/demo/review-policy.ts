@@ -10,6 +10,5 @@ export function reviewPolicy(text: string): string {
     .replace('name: signed-images', `name: ${REVIEWED_POLICY}`)
     .replace(/^ {2}matchConditions:\n(?: {4}.*\n)+/m, '')
     .replace(/^ {2}images:\n(?: {4}.*\n)+/m, '')
-    .replace(' + images.volumes', '')
     .replace('variables.unsigned.join', 'variables.unsigned.distinct().join')
 }
