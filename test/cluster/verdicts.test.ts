@@ -149,11 +149,12 @@ describeCluster('verdicts', () => {
       await stage.install({ policies: [policy] })
     })
 
-    test('a Deployment gets Pods of a signed image only', async () => {
-      await ns.kubectl(`create deployment bad --image=${images.unsigned.tag}`)
+    test('a Deployment gets in with a signed image only', async () => {
+      expect(await ns.refusal(`create deployment bad --image=${images.unsigned.tag}`)).toContain(
+        denied,
+      )
       await ns.kubectl(`create deployment web --image=${images.signed.tag}`)
       await ns.rollOut()
-      await expect.poll(() => ns.events()).toContain(denied)
       expect(await ns.images('Pod')).toEqual([images.signed.pinned])
     })
 

@@ -81,7 +81,8 @@ function read(body: Uint8Array, what: string): RegistryObject | undefined {
  */
 function errorOf(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
-  const first = Array.isArray(errors) && isJsonObject(errors[0]) ? field(errors[0], 'code') : undefined
+  const first =
+    Array.isArray(errors) && isJsonObject(errors[0]) ? field(errors[0], 'code') : undefined
   const found = field(answer, 'error') ?? first
   const code = typeof found === 'string' ? found : ''
   return /^[A-Za-z_]{1,60}$/.test(code) ? code : ''
