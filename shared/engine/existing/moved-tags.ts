@@ -18,7 +18,6 @@ export async function warnOfMovedTags(
   kept: readonly KeptDigest[],
   { call, inquiry }: EngineRun,
 ): Promise<string[]> {
-  if (kept.length === 0) return []
   const distinct = new Map(kept.map((each) => [each.stored, each]))
   const warnings = new Map<string, string>()
   const check = async ({ image, stored, policy }: KeptDigest, signal: AbortSignal) => {
