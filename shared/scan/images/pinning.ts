@@ -7,6 +7,7 @@ import {
   digestOf,
   groupByTag,
   type Pin,
+  patchView,
   planPins,
   policiesToPin,
   selectKeepingTags,
@@ -41,8 +42,9 @@ export interface PinnedRequest {
 /** The request as the mutating webhooks leave it, apart from their annotations. */
 export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<PinnedRequest> {
   if (!isPatchable(sent)) return notPinned(sent)
-  const request = withPatches(sent, restoreDigests(await keepDigests(viewOf(sent), run)))
-  const view = viewOf(request)
+  const asSent = viewOf(sent)
+  const view = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
+  const { request } = view
   const pins = await pinsOf(view, run)
   const digests = new Map<string, string>()
   const unresolved = new Map<string, string>()
