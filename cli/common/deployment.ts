@@ -71,7 +71,7 @@ export async function loadDeployment(configFile: string, tell: TellNote): Promis
   const policies = resolveFrom(folder, config.policies)
   const loaded = await loadPolicyFolder(policies, policyOptions, tell)
   if (loaded.policies.length === 0) {
-    const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/changing-policies.md)`
+    const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/guides/clusters.md#changing-policies)`
     throw new AdmissionError('POLICY_INVALID', message, { faults: loaded.warnings.map(toFault) })
   }
   const deployment = await deploymentOf(config, loaded.policies, configFile)

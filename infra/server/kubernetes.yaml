@@ -1,6 +1,6 @@
 # Countersign in a management cluster, for other clusters to call. Set the image to the one that you
 # built from the Containerfile, and create two Secrets: countersign-tls with the certificate, and
-# countersign with the variables that the config names. The steps are in docs/deploying-server.md.
+# countersign with the variables that the config names. The steps are in docs/guides/deploying.md#your-own-server.
 apiVersion: v1
 kind: Namespace
 metadata:

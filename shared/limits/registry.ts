@@ -32,7 +32,7 @@ export const MAX_BLOB_BYTES = 8 * MIB
 
 /**
  * The attestations of one review together as they are stored, bytes. Base64 adds a third, so this
- * holds three SBOMs of 20 MB, and reading them fits a Lambda of 1024 MB: see docs/benchmarks.md.
+ * holds three SBOMs of 20 MB, and reading them fits a Lambda of 1024 MB: see docs/development/benchmarks.md.
  */
 export const MAX_ATTESTATION_BYTES = 96 * MIB
 

@@ -18,7 +18,7 @@ import { startRelay } from './relay.ts'
 const LOCAL =
   /^(countersign (init|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens)|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
 /** Pages that test/cluster/getting-started.test.ts follows. */
-const WALK_THROUGHS = ['README.md', 'docs/getting-started.md']
+const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 
 const pages = PAGES.filter((page) => !WALK_THROUGHS.includes(page)).map((page) => ({
   page,

@@ -58,7 +58,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
   })
 
   test('promtool takes the alerts of the manual, and the server has their metrics', async () => {
-    const rules = blocksOf(readPage('docs/server-metrics.md')).find(({ text }) =>
+    const rules = blocksOf(readPage('docs/guides/operations.md')).find(({ text }) =>
       /alert:/.test(text),
     )!.text
     const checked = await workspace.run('promtool', [

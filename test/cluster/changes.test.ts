@@ -6,11 +6,11 @@ import { matching, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
 import { type Result, succeeded } from './parts/workspace.ts'
 
-const GUIDE = readFileSync(new URL('../../docs/changing-policies.md', import.meta.url), 'utf8')
+const GUIDE = readFileSync(new URL('../../docs/guides/clusters.md', import.meta.url), 'utf8')
 
 /** Runs a block of commands under a heading of the guide. Only the doctor's image is changed, to one of the local registry. */
 async function follow(heading: string, block = 0): Promise<Result> {
-  const section = GUIDE.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? ''
+  const section = GUIDE.split(/^##+ /m).find((each) => each.startsWith(`${heading}\n`)) ?? ''
   const script = [...section.matchAll(/```sh\n(.*?)```/gs)][block]?.[1]
   if (script === undefined) throw new Error(`the guide has no commands under "${heading}"`)
   const result = await stage.project.shell(

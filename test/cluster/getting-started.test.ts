@@ -22,7 +22,7 @@ describeCluster('the README and the page on getting started', () => {
   test('lead from a new project to a denied Pod, an admitted one, and a cluster without webhooks', async () => {
     const { registry, workspace, neighbours, plane } = stage
     // Only the two addresses are changed, to free ones.
-    const pages = (readPage('README.md') + readPage('docs/getting-started.md'))
+    const pages = (readPage('README.md') + readPage('docs/start/getting-started.md'))
       .replaceAll('8443', String(await freePort()))
       .replaceAll('localhost:5000', registry.host)
     const step = (heading: string, index = 0) => blockUnder(pages, heading, index)

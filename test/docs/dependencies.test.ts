@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { readPage } from './pages.ts'
 
-const page = readPage('docs/dependencies.md')
+const page = readPage('docs/reference/limits.md')
 const manifests = ['package.json', 'infra/package.json'].map((file) => JSON.parse(readPage(file)))
 const pins: Record<string, string> = Object.assign(
   {},

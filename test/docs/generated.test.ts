@@ -13,8 +13,8 @@ async function commandReference(): Promise<string> {
 }
 
 test.each([
-  ['docs/commands.md', commandReference],
-  ['docs/configuration.md', () => configReference(CONFIG_SCHEMA)],
+  ['docs/reference/commands.md', commandReference],
+  ['docs/reference/configuration.md', () => configReference(CONFIG_SCHEMA)],
 ])('%s is what `npm run docs` writes', async (page, generate) => {
   const [introduction] = readPage(page).split(MARKER)
   await expect(`${introduction}${MARKER}\n\n${await generate()}\n`).toMatchFileSnapshot(

@@ -1,11 +1,11 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
 import { COMMAND_LINE_ONLY, LAYERS } from '#test/architecture/layers.ts'
 import { deadReferences } from './references.ts'
 
-const FOLDERS = ['.ci', 'cli', 'docs', 'functions', 'infra', 'shared', 'test']
+const FOLDERS = ['.ci', 'cli', 'docs', 'examples', 'functions', 'infra', 'shared', 'test']
 const AT_ROOT = [
   'README.md',
   'CHANGELOG.md',
@@ -28,10 +28,10 @@ function filesIn(folder: string): string[] {
 }
 
 const project = new Map(
-  [...AT_ROOT, ...FOLDERS.flatMap(filesIn)].map((file) => [
-    file,
-    readFileSync(path.join(ROOT, file), 'utf8'),
-  ]),
+  [
+    ...AT_ROOT,
+    ...FOLDERS.filter((folder) => existsSync(path.join(ROOT, folder))).flatMap(filesIn),
+  ].map((file) => [file, readFileSync(path.join(ROOT, file), 'utf8')]),
 )
 
 describe('references', () => {
@@ -63,7 +63,7 @@ describe('references', () => {
 })
 
 describe('the page about the architecture', () => {
-  const page = project.get('docs/architecture.md')!
+  const page = project.get('docs/development/architecture.md')!
 
   test.each(Object.entries(LAYERS))('has the direction that is enforced in %s', (folder, order) => {
     expect(page.replace(/ +/g, ' ')).toContain(`\n${folder} ${order}\n`)

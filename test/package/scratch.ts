@@ -50,7 +50,8 @@ export class Scratch {
       encoding: 'utf8',
       timeout: 600_000,
     })
-    if (error) throw new Error(`cannot run ${program}, see docs/testing.md`, { cause: error })
+    if (error)
+      throw new Error(`cannot run ${program}, see docs/development/testing.md`, { cause: error })
     return { code: status, stdout, stderr }
   }
 
@@ -81,12 +82,15 @@ export function installPackage(project: Scratch): void {
 
 /** The examples of the module's page as one program, and the lines that they say it prints. */
 export function moduleExamples(): { program: string; printed: string[] } {
-  const blocks = blocksOf(readPage('docs/module.md')).filter(({ language }) => language === 'js')
+  const blocks = blocksOf(readPage('docs/reference/module.md')).filter(
+    ({ language }) => language === 'js',
+  )
   const program = blocks.map(({ text }) => text).join('\n')
   return { program, printed: [...program.match(/(?<=\/\/ → ).*/g)!] }
 }
 
 /** The example under a heading of the page about CI. */
 export function recipe(heading: string): string {
-  return blocksOf(readPage('docs/scan-ci.md')).find((block) => block.heading === heading)!.text
+  return blocksOf(readPage('docs/guides/scan-in-ci.md')).find((block) => block.heading === heading)!
+    .text
 }

@@ -161,7 +161,7 @@ Profiles: kubernetes is the API server's environment; kyverno is that of an imag
 cluster, registry, network and random functions; spec is cel-go with all of its extensions.
 
 Without --kubernetes an expression has the libraries of 1.37, and runs and costs as in policies.
-docs/kubernetes-versions.md says where each version differs from that.
+docs/reference/limits.md#kubernetes-versions says where each version differs from that.
 
 An input that is not given is null once any is given; before that, no name is bound. YAML is read as
 kubectl sends it, so 1.0 is an int there; in JSON it is a double.

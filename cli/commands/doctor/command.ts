@@ -175,7 +175,7 @@ and in audit mode. It warns if a policy rejects --image, or if none checks it.
 
 A webhook that names a policy which the functions lack denies everything. Where other policies are
 deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"
-says whether these files can be deployed. docs/changing-policies.md has the order.
+says whether these files can be deployed. docs/guides/clusters.md#changing-policies has the order.
 
 With --applied, "coverage" fails if the cluster sends a policy less than \`countersign webhooks\`
 would have it send now: by rules, selectors, matchPolicy or match conditions. It warns of a webhook

@@ -176,7 +176,7 @@ export function diagnosePolicySet(
     : fail(
         check,
         `policy set ${truncated(deployed)} is deployed, these files are ${expected}`,
-        `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed. Where a policy was removed, apply \`countersign webhooks\` before you deploy (docs/changing-policies.md)`,
+        `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed. Where a policy was removed, apply \`countersign webhooks\` before you deploy (docs/guides/clusters.md#changing-policies)`,
       )
 }
 

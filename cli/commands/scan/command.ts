@@ -88,7 +88,7 @@ function addResultOptions(command: Command): void {
 
 const HELP = `
 Policies are found among the files, given with --policies or --library, or taken from the project.
-The text report goes to standard output unless another format does. See docs/scan.md.
+The text report goes to standard output unless another format does. See docs/guides/scan.md.
 
 Exit codes: 0 passed, 1 findings, 2 bad input, or nothing failed but something is unknown.
 

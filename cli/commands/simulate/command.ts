@@ -103,7 +103,7 @@ const HELP = `
 Give the cluster's webhook configurations, admission policies, bindings, params, Namespaces and CRDs
 as manifests or as kubectl get prints them. In a project, its own webhooks are added and answered in
 this process. Any other webhook with a url is really called, and gets the object; unless it declares
-sideEffects None, it is told that this is a dry run. See docs/simulate.md.
+sideEffects None, it is told that this is a dry run. See docs/guides/simulate.md.
 
 Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided because a webhook could not be asked.
 

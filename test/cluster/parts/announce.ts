@@ -4,6 +4,6 @@ import { MISSING } from './programs.ts'
 export function setup(): void {
   if (MISSING.length === 0) return
   console.warn(
-    `SKIPPED: the cluster suite needs ${MISSING.join(', ')} on the PATH or in KUBEBUILDER_ASSETS. See docs/testing.md.`,
+    `SKIPPED: the cluster suite needs ${MISSING.join(', ')} on the PATH or in KUBEBUILDER_ASSETS. See docs/development/testing.md.`,
   )
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Does a later Countersign still do what version 1ca2590 promised? `node compat.mjs CHECKOUT`, with `dist` built in it. Node 20, no packages.
-// A line for each thing that no longer works, and `N passed, N failed` at the end; exit 1 when something failed. See docs/testing.md.
+// A line for each thing that no longer works, and `N passed, N failed` at the end; exit 1 when something failed. See docs/development/testing.md.
 import { execFile, spawn } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
