@@ -1,0 +1,35 @@
+# Every image must be signed by the release workflow on the main branch.
+apiVersion: policies.kyverno.io/v1
+kind: ImageValidatingPolicy
+metadata:
+  name: signed-by-workflow
+spec:
+  validationActions: [Deny]
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [pods, pods/ephemeralcontainers]
+  matchImageReferences:
+    - glob: "*"
+  # Containers are found automatically. Image volumes must be listed.
+  images:
+    - name: volumes
+      expression: object.spec.?volumes.orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)
+  attestors:
+    - name: release
+      cosign:
+        keyless:
+          identities:
+            - issuer: https://token.actions.githubusercontent.com
+              subject: https://github.com/example/shop/.github/workflows/release.yml@refs/heads/main
+        # Remove tuf to use Sigstore's public instance.
+        tuf:
+          mirror: https://tuf.example.com
+  variables:
+    - name: images
+      expression: images.map(name, images[name]).flatten()
+  validations:
+    - expression: variables.images.all(image, verifyImageSignatures(image, [attestors.release]) > 0)
+      message: image is not signed by the release workflow

@@ -1,0 +1,34 @@
+import { readdirSync } from 'node:fs'
+import path from 'node:path'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { countersign } from '#test/cli/harness.ts'
+import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
+
+const startFolder = process.cwd()
+
+afterEach(() => {
+  process.chdir(startFolder)
+  vi.useRealTimers()
+})
+
+describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) => {
+  const folder = path.join(ROOT, 'examples', name)
+  const blocks = blocksOf(readPage(`examples/${name}/README.md`))
+
+  test.each([0, 10])(
+    'denies one image and admits the other as its README shows, %i years from now',
+    async (years) => {
+      vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + years * 365 * 86_400_000 })
+      process.chdir(folder)
+      const codes: number[] = []
+      for (const { text, output } of blocks) {
+        const { code, out } = await countersign(text.trim().split(' ').slice(1))
+        expect(out).toMatch(output!)
+        codes.push(code)
+      }
+      expect(codes).toEqual([1, 0])
+      const lint = await countersign(['lint', '--strict'])
+      expect(lint.code, lint.out).toBe(0)
+    },
+  )
+})

@@ -1,0 +1,110 @@
+// Signs the images of examples/ with new keys, and writes the OCI layouts and the public keys.
+// The private keys are discarded. Run it with `npm run examples`.
+import { generateKeyPairSync } from 'node:crypto'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { toPem } from '#cli/crypto/pem.ts'
+import { localSigner } from '#cli/emulators/publish/signer.ts'
+import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
+import { authorityCertificate } from '#cli/emulators/sigstore/certificate.ts'
+import { toBase64 } from '#shared/bytes.ts'
+import { mint, mintRoot, NOTARY_NAME, VALID } from '#test/fakes/pki.ts'
+import { type PublishOptions, publish, workflow } from '#test/fakes/publish.ts'
+import { createRegistries } from '#test/fakes/registries.ts'
+
+const HOST = 'registry.example.com'
+const REPOSITORY = 'api'
+/** Certificates must be valid whenever an example is run. */
+const validity = [VALID[0], new Date('2125-01-01T00:00:00Z')] as const
+
+function write(file: string, content: string | Buffer): void {
+  mkdirSync(path.dirname(file), { recursive: true })
+  writeFileSync(file, content)
+}
+
+/** Writes the layout of an example, with the tag `1.0` to admit and the tag `dev` to deny. */
+async function writeLayout(example: string, admitted: PublishOptions, denied: PublishOptions) {
+  const registries = createRegistries()
+  await publish(registries, `${HOST}/${REPOSITORY}:1.0`, admitted)
+  await publish(registries, `${HOST}/${REPOSITORY}:dev`, denied)
+  const { manifests, blobs, tags } = (await registries.at(HOST)).repositories.get(REPOSITORY)!
+  await registries.close()
+
+  const root = `examples/${example}/images/${HOST}/${REPOSITORY}`
+  rmSync(root, { recursive: true, force: true })
+  const writeBlob = (digest: string, bytes: Buffer) =>
+    write(`${root}/blobs/${digest.replace(':', '/')}`, bytes)
+  for (const [digest, bytes] of blobs) writeBlob(digest, bytes)
+  for (const { digest, bytes } of manifests.values()) writeBlob(digest, bytes)
+  const entries = [...manifests.values()].map(({ mediaType, digest, bytes }) => {
+    const tag = [...tags].find(([, tagged]) => tagged === digest)?.[0]
+    const annotations = tag && { 'org.opencontainers.image.ref.name': tag }
+    return { mediaType, digest, size: bytes.length, annotations }
+  })
+  write(`${root}/index.json`, JSON.stringify({ schemaVersion: 2, manifests: entries }))
+  write(`${root}/oci-layout`, JSON.stringify({ imageLayoutVersion: '1.0.0' }))
+}
+
+function replacePem(example: string, pem: string): void {
+  const file = `examples/${example}/policies/policy.yaml`
+  const replaced = readFileSync(file, 'utf8').replace(
+    /^( +)-----BEGIN .*?-----END [^\n]*/ms,
+    (_, indent) => pem.trimEnd().replaceAll(/^/gm, indent),
+  )
+  write(file, replaced)
+}
+
+const newKey = () => generateKeyPairSync('ec', { namedCurve: 'P-256' })
+const { publicKey, privateKey } = newKey()
+const publicPem = String(publicKey.export({ type: 'spki', format: 'pem' }))
+const release = localSigner(privateKey)
+
+replacePem('key', publicPem)
+await writeLayout('key', { cosign: [release] }, { cosign: [localSigner(newKey().privateKey)] })
+
+const builtBy = (id: string): PublishOptions => {
+  const predicate = {
+    buildDefinition: { buildType: 'https://ci.example.com/container', externalParameters: {} },
+    runDetails: { builder: { id } },
+  }
+  const predicateType = 'https://slsa.dev/provenance/v1'
+  return { attestations: [{ predicateType, predicate, by: release }] }
+}
+replacePem('attestation', publicPem)
+await writeLayout(
+  'attestation',
+  builtBy('https://ci.example.com/builder'),
+  builtBy('https://laptop.example.com'),
+)
+
+const sigstore = new LocalSigstore(Math.floor(Date.now() / 1000))
+const signedOn = (branch: string): PublishOptions => {
+  const subject = `https://github.com/example/shop/.github/workflows/release.yml@refs/heads/${branch}`
+  const issuer = 'https://token.actions.githubusercontent.com'
+  return { cosign: [workflow(sigstore, subject, issuer)], layout: 'dsse' }
+}
+// The emulator's own authorities expire within weeks, which `lint` would report.
+const ca = authorityCertificate({
+  subject: 'Example CA',
+  key: sigstore.ca,
+  serial: 1,
+  from: validity[0].getTime() / 1000,
+  until: validity[1].getTime() / 1000,
+})
+const trustedRoot = JSON.stringify({ ...sigstore.trustedRoot(), timestampAuthorities: [] })
+write(
+  'examples/keyless/trusted-root.json',
+  trustedRoot.replace(toBase64(sigstore.caCertificate), toBase64(ca)),
+)
+await writeLayout('keyless', signedOn('main'), signedOn('experiment'))
+
+const chainOf = (name: string) => {
+  const root = mintRoot({ subject: NOTARY_NAME(`${name} CA`), keyName: `${name} CA`, validity })
+  return [
+    mint({ subject: NOTARY_NAME(name), keyName: name, issuer: root, validity }),
+    root,
+  ] as const
+}
+const trusted = chainOf('Release')
+replacePem('notary', toPem('CERTIFICATE', trusted[1].der))
+await writeLayout('notary', { notary: [trusted] }, { notary: [chainOf('Developer')] })
