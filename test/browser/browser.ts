@@ -1,17 +1,12 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import {
-  type Browser,
-  type BrowserContextOptions,
-  chromium,
-  type Locator,
-  type Page,
-} from 'playwright-core'
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
+import { launchChromium } from './chromium.ts'
 
 /** Text that ends every context it could be put in, and leaves a `<marquee>` if it is taken as HTML. */
 export const MARKUP = `"'></title></pre></script><!--<script>--><marquee>&amp;`
@@ -21,29 +16,13 @@ let folder: string
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'countersign-pages-'))
-  // Keeps the browser's own services from looking up any host.
-  const args = [
-    '--disable-gpu',
-    '--disable-quic',
-    '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
-  ]
-  browser = await chromium.launch({ executablePath: chromiumPath(), args })
+  browser = await launchChromium()
 })
 
 afterAll(async () => {
   await browser?.close()
   rmSync(folder, { recursive: true, force: true })
 })
-
-function chromiumPath(): string {
-  const { CHROMIUM = 'chromium', PATH = '' } = process.env
-  const found = PATH.split(path.delimiter)
-    .map((each) => path.resolve(each, CHROMIUM))
-    .find(existsSync)
-  if (found === undefined)
-    throw new Error(`${CHROMIUM} not found: install it, or set CHROMIUM to its path`)
-  return found
-}
 
 /** Runs the built command in a new folder with these files. `urlOf` addresses what it wrote. */
 export function countersign(line: string, files: Record<string, string> = {}) {

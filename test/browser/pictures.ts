@@ -1,0 +1,65 @@
+// Writes docs/images/: screenshots of the pages that the built command writes for examples/key and
+// for a sample log. Run it with `npm run pictures`.
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { eventWith } from '#test/fakes/sink.ts'
+import { launchChromium } from './chromium.ts'
+
+/** The README loads all the pictures, and every version stays in the repository. */
+const MAX_PICTURE_BYTES = 100_000
+
+const COMMANDS = {
+  simulate: 'simulate -f admitted.yaml --registry images --offline --html simulate.html',
+  scan: 'scan admitted.yaml denied.yaml --registry images -o html=scan.html',
+  report: 'report decisions.log --html report.html',
+}
+
+/** One working day of decisions in two clusters, with some denials and audited failures. */
+function sampleLog(): string {
+  const events = Array.from({ length: 600 }, (_, index) => {
+    const minute = 480 + 240 * (1 + Math.sin(index * 1.7)) + (index % 37)
+    const request = {
+      uid: `request-${index}`,
+      time: new Date(Date.UTC(2026, 10, 30, 0, minute)).toISOString(),
+      cluster: index % 3 === 0 ? 'prod-us' : 'prod-eu',
+      policy: 'signed-images',
+    }
+    const images = (tag: string) => [{ image: `registry.example.com/${tag}`, verifiedBy: [] }]
+    if (index % 19 === 0) {
+      const denial = { status: 'fail', action: 'deny', verdict: 'deny' } as const
+      const message = 'image is not signed with the release key'
+      return eventWith({ ...request, ...denial, message, images: images('api:dev') })
+    }
+    if (index % 11 !== 0) return eventWith(request)
+    const audit = { policy: 'trusted-builder', status: 'fail', action: 'audit' } as const
+    const message = 'image was not built by the CI builder'
+    return eventWith({ ...request, ...audit, message, images: images('web:2.3') })
+  })
+  return events.map((event) => `${JSON.stringify(event)}\n`).join('')
+}
+
+const cwd = mkdtempSync(path.join(tmpdir(), 'countersign-pictures-'))
+const browser = await launchChromium()
+try {
+  cpSync('examples/key', cwd, { recursive: true })
+  writeFileSync(path.join(cwd, 'decisions.log'), sampleLog())
+  const page = await browser.newPage({ viewport: { width: 1100, height: 760 } })
+  for (const [name, command] of Object.entries(COMMANDS)) {
+    const args = [path.resolve('dist/cli/countersign.mjs'), ...command.split(' ')]
+    const { stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' })
+    const html = path.join(cwd, `${name}.html`)
+    if (!existsSync(html)) throw new Error(`countersign ${command} wrote no page: ${stderr}`)
+    await page.goto(pathToFileURL(html).href)
+    const picture = `docs/images/${name}.png`
+    await page.screenshot({ path: picture })
+    const { size } = statSync(picture)
+    if (size > MAX_PICTURE_BYTES) throw new Error(`${picture} is too large: ${size} bytes`)
+    console.log(`wrote ${picture}, ${size} bytes`)
+  }
+} finally {
+  await browser.close()
+  rmSync(cwd, { recursive: true })
+}
