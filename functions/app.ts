@@ -1,10 +1,10 @@
 import { Hono } from 'hono/tiny'
 import type { ContextPorts } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { createIsolate, type Isolate } from '#shared/engine/isolate.ts'
+import { createInstanceState, type InstanceState } from '#shared/engine/instance.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { createLive } from './adapters/live.ts'
-import { logFault } from './adapters/log.ts'
+import { logError } from './adapters/log.ts'
 import { keyRingFrom, kmsFrom, missingVariables, type Platform } from './adapters/ports.ts'
 import type { Config } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
@@ -33,7 +33,7 @@ export interface Services
     ConcurrencyOptions,
     ReviewOptions,
     LogOptions {
-  isolate: Isolate
+  instance: InstanceState
 }
 
 /** The Hono apps to mount, by phase. The code of an omitted one stays out of the function bundle. */
@@ -51,7 +51,7 @@ export function mountPhases(services: Services, phases: Phases): App {
   app.onError((error, c) => {
     // Hono would merge a reply that the handler has already returned into a `Response`.
     c.res = undefined
-    logFault(services.log, error, 'answering')
+    logError(services.log, error, 'answering')
     return respond(INTERNAL_ERROR)
   })
   return toApp(app)
@@ -98,7 +98,7 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
   let context: ContextPorts | undefined
   return (deployment: Deployment): Services => {
     const { config, policies } = deployment
-    const isolate = createIsolate({
+    const instance = createInstanceState({
       policies,
       live: async () => {
         const known = loaded.get(config.kms)
@@ -121,6 +121,6 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       },
       now,
     })
-    return { deployment, isolate, inFlight, maxBodyBytes, now, log, hash, events, metrics }
+    return { deployment, instance, inFlight, maxBodyBytes, now, log, hash, events, metrics }
   }
 }

@@ -27,8 +27,8 @@ import { denyUnchecked, finalizeDecision, perCluster, readReviewBody } from './m
  * with HTTP 200: on any other status the API server applies `defaultAllow`, which may admit everything.
  */
 export function createImageReviewApp(services: Services) {
-  const { deployment, hash, isolate, maxBodyBytes } = services
-  const decide = createImageReview(isolate)
+  const { deployment, hash, instance, maxBodyBytes } = services
+  const decide = createImageReview(instance)
   const clusterPolicies = perCluster((each) => policiesOf(deployment, reviewedCluster(each), hash))
   const app = new Hono<Env>()
   app.post(

@@ -12,7 +12,7 @@ import { log } from './middleware/log.ts'
 import { evaluate, reportUnknownPolicies, respondWithReview, review } from './middleware/review.ts'
 
 /** The mutating webhook. It allows, with a patch that pins digests and adds the outcomes and their seal. */
-export function createMutateApp(services: Services, mutate = createMutate(services.isolate)) {
+export function createMutateApp(services: Services, mutate = createMutate(services.instance)) {
   const app = new Hono<Env>()
   app.post(
     '/v1/:cluster/:token/:scope{ivpol|nivpol}/mutate/*',

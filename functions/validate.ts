@@ -16,7 +16,10 @@ import {
 } from './middleware/review.ts'
 
 /** The validating webhook. It allows or denies the final object, using the facts in its seal. */
-export function createValidateApp(services: Services, validate = createValidate(services.isolate)) {
+export function createValidateApp(
+  services: Services,
+  validate = createValidate(services.instance),
+) {
   const app = new Hono<Env>()
   app.post(
     '/v1/:cluster/:token/:scope{ivpol|nivpol}/validate/*',

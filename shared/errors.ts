@@ -1,4 +1,4 @@
-/** Every fault the engine can report. Codes are stable; messages may change. */
+/** Every error the engine can report. Codes are stable; messages may change. */
 export type ErrorCode =
   // the wire
   | 'REVIEW_INVALID'
@@ -65,31 +65,31 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ])
 
 /** One thing wrong with an input: where it is and what is wrong with it. */
-export interface Fault {
+export interface Diagnostic {
   /** A JSON path such as `request.kind.group`, or a file location such as `policies/a.yaml:12:5`. */
   path: string
   message: string
 }
 
 /**
- * A fault with a code from one closed union. A verdict is never an AdmissionError: "we know: no" is a value,
+ * An error with a code from one closed union. A verdict is never an AdmissionError: "we know: no" is a value,
  * "we could not tell" carries one of these. Only `policy/decide.ts` turns either into allow or deny.
  * Messages hold no token, no credential, no object body and no URL query.
  */
 export class AdmissionError extends Error {
   override readonly name = 'AdmissionError'
   readonly code: ErrorCode
-  /** Every bad path, when the fault is in a document or a request. */
-  readonly faults: readonly Fault[]
+  /** Every bad path, when the error is in a document or a request. */
+  readonly errors: readonly Diagnostic[]
 
   constructor(
     code: ErrorCode,
     message: string,
-    options: { cause?: unknown; faults?: readonly Fault[] } = {},
+    options: { cause?: unknown; errors?: readonly Diagnostic[] } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.code = code
-    this.faults = options.faults ?? []
+    this.errors = options.errors ?? []
   }
 
   /** True when the same call may succeed a moment later (throttling, 5xx, no answer). */
@@ -111,10 +111,10 @@ export function unreachable(value: never): never {
 }
 
 /**
- * The fault as callers may see it. An unexpected error's text could hold anything, so it stays in
+ * The error as callers may see it. An unexpected error's text could hold anything, so it stays in
  * the log.
  */
-export function publicFault(error: AdmissionError): AdmissionError {
+export function toPublicError(error: AdmissionError): AdmissionError {
   return error.code === 'INTERNAL'
     ? new AdmissionError('INTERNAL', 'image verification failed internally')
     : error

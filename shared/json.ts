@@ -278,7 +278,7 @@ class Parser {
   #value(depth: number): JsonValue {
     const c = this.#peek()
     if (++this.#values > this.#bounds.maxValues) {
-      throw this.#fault(`it holds more than ${this.#bounds.maxValues} values`, this.#at)
+      throw this.#addError(`it holds more than ${this.#bounds.maxValues} values`, this.#at)
     }
     if (c === '{') return this.#object(depth)
     if (c === '[') return this.#array(depth)
@@ -302,7 +302,7 @@ class Parser {
       const at = this.#at
       const key = this.#string()
       if (Object.hasOwn(out, key) && !this.#bounds.allowsDuplicates) {
-        throw this.#fault(`key ${show(key)} occurs twice`, at)
+        throw this.#addError(`key ${show(key)} occurs twice`, at)
       }
       this.#expect(':')
       setOwn(out, key, this.#value(depth + 1))
@@ -323,7 +323,7 @@ class Parser {
 
   #open(depth: number): void {
     if (depth > this.#bounds.maxDepth) {
-      throw this.#fault(`nesting is deeper than ${this.#bounds.maxDepth} levels`, this.#at)
+      throw this.#addError(`nesting is deeper than ${this.#bounds.maxDepth} levels`, this.#at)
     }
     this.#at++
   }
@@ -331,14 +331,14 @@ class Parser {
   #string(): string {
     const start = this.#at
     const end = endOfString(this.#text, start)
-    if (end < 0) throw this.#fault('a string is not closed', start)
+    if (end < 0) throw this.#addError('a string is not closed', start)
     const token = this.#text.slice(start, end + 1)
     this.#at = end + 1
     try {
       // A JSON text that begins with a quote and parses is a string.
       return JSON.parse(token) as string
     } catch (cause) {
-      throw this.#fault('a string has a raw control character or a bad escape', start, cause)
+      throw this.#addError('a string has a raw control character or a bad escape', start, cause)
     }
   }
 
@@ -348,7 +348,7 @@ class Parser {
     if (match === null) throw this.#unexpected('a number')
     const [token, fraction, exponent] = match
     const value = Number(token)
-    if (!Number.isFinite(value)) throw this.#fault('a number is out of range', this.#at)
+    if (!Number.isFinite(value)) throw this.#addError('a number is out of range', this.#at)
     this.#at += token.length
     if (fraction !== undefined || exponent !== undefined) {
       return Number.isInteger(value) ? new JsonDouble(value) : value
@@ -379,13 +379,13 @@ class Parser {
 
   #unexpected(expected: string): AdmissionError {
     const found = this.#peek()
-    return this.#fault(
+    return this.#addError(
       `expected ${expected}, found ${found === '' ? 'the end' : show(found)}`,
       this.#at,
     )
   }
 
-  #fault(message: string, at: number, cause?: unknown): AdmissionError {
+  #addError(message: string, at: number, cause?: unknown): AdmissionError {
     const before = this.#text.slice(0, at)
     const line = before.split('\n').length
     const column = at - before.lastIndexOf('\n')

@@ -2,13 +2,13 @@ import { LineCounter } from 'yaml'
 import { AdmissionError } from './errors.ts'
 import { type JsonValue, parseJson } from './json.ts'
 import { MAX_YAML_VALUES } from './limits/documents.ts'
-import { MAX_LISTED_FAULTS } from './limits/review.ts'
+import { MAX_LISTED_ERRORS } from './limits/review.ts'
 import { parseNodes, readNodes } from './yaml/reader.ts'
 
 /**
  * The documents of a YAML text as the API server gets them from kubectl: YAML 1.1 with Go's rules for plain scalars (`yes` is
  * true, `017` is 15, `1e3` is an int), keys as text, merge keys applied, then JSON. Empty documents are left out.
- * Throws `YAML_INVALID` with `line:column` of every fault; a key that occurs twice is one.
+ * Throws `YAML_INVALID` with `line:column` of every error; a key that occurs twice is one.
  */
 export function parseYaml(text: string): JsonValue[] {
   const lines = new LineCounter()
@@ -17,13 +17,13 @@ export function parseYaml(text: string): JsonValue[] {
     return `${line}:${col}`
   }
   const documents = syntaxOf(text, lines)
-  const faults = documents
+  const problems = documents
     .flatMap(({ errors }) => errors)
     .map(({ pos, message }) => ({ path: at(pos[0]), message }))
-  if (faults.length > 0) throw invalid(faults)
+  if (problems.length > 0) throw invalid(problems)
   const read = documents.map((document) => readNodes(document, MAX_YAML_VALUES))
   const unreadable = read
-    .flatMap((document) => document.faults)
+    .flatMap((document) => document.errors)
     .map(({ node, message }) => ({ path: at(node.range?.[0] ?? 0), message }))
   if (unreadable.length > 0) throw invalid(unreadable)
   return read.map(({ value }) => value).filter((value) => value !== null)
@@ -54,10 +54,10 @@ function syntaxOf(text: string, lines: LineCounter) {
   }
 }
 
-function invalid(faults: readonly { path: string; message: string }[]): AdmissionError {
-  const listed = faults.slice(0, MAX_LISTED_FAULTS)
+function invalid(errors: readonly { path: string; message: string }[]): AdmissionError {
+  const listed = errors.slice(0, MAX_LISTED_ERRORS)
   const [first] = listed
-  const more = faults.length > 1 ? `, and ${faults.length - 1} more` : ''
+  const more = errors.length > 1 ? `, and ${errors.length - 1} more` : ''
   const message = `YAML is not valid at ${first?.path}: ${first?.message}${more}`
-  return new AdmissionError('YAML_INVALID', message, { faults: listed })
+  return new AdmissionError('YAML_INVALID', message, { errors: listed })
 }

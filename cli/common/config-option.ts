@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { type Command, Option, type OptionValues } from 'commander'
 import { findConfig } from '#cli/config/default-path.ts'
-import { badInput } from './faults.ts'
+import { badInput } from './errors.ts'
 import type { Io } from './io.ts'
 
 /**

@@ -1,14 +1,14 @@
 import path from 'node:path'
 import { readConfig, readPolicySettings } from '#cli/config/files.ts'
-import { loadPolicyFolder, type TellNote, toFault } from '#cli/config/policy-files.ts'
+import { loadPolicyFolder, type TellNote, toDiagnostic } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
-import { countedFaults } from '#cli/files/faults.ts'
+import { countErrors } from '#cli/files/errors.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { located, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { createDeployment, hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Io } from './io.ts'
 
@@ -19,23 +19,23 @@ export interface DeploymentFiles {
   policies: string
   /** The config's trusted root files, likewise. */
   trustedRoots: readonly string[]
-  warnings: readonly Fault[]
+  warnings: readonly Diagnostic[]
 }
 
 /**
  * `loadDeployment` for a command that ships or serves it, and so shows all warnings: those about
- * files come first among them, or last among the faults.
+ * files come first among them, or last among the errors.
  */
 export async function readDeployment(configFile: string): Promise<DeploymentFiles> {
-  const notes: Fault[] = []
+  const notes: Diagnostic[] = []
   try {
-    const files = await loadDeployment(configFile, (note) => notes.push(toFault(note)))
+    const files = await loadDeployment(configFile, (note) => notes.push(toDiagnostic(note)))
     const deployment = await portable(files.deployment, path.dirname(configFile))
     return { ...files, deployment, warnings: [...notes, ...files.warnings] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError) || notes.length === 0) throw thrown
-    const faults = [...thrown.faults, ...notes]
-    throw new AdmissionError(thrown.code, thrown.message, { faults, cause: thrown })
+    const errors = [...thrown.errors, ...notes]
+    throw new AdmissionError(thrown.code, thrown.message, { errors, cause: thrown })
   }
 }
 
@@ -62,50 +62,52 @@ export function onStderr(io: Io, command: string): TellNote {
 
 /**
  * The Deployment of a config file and its policy folder. Throws `CONFIG_INVALID` or `POLICY_INVALID` with the place of
- * every fault.
+ * every error.
  */
 export async function loadDeployment(configFile: string, tell: TellNote): Promise<DeploymentFiles> {
   const { config, folder, trust, policyOptions } = await readConfig(configFile).catch(
-    withFaultsOfPolicies(configFile, tell),
+    withErrorsOfPolicies(configFile, tell),
   )
   const policies = resolveFrom(folder, config.policies)
   const loaded = await loadPolicyFolder(policies, policyOptions, tell)
   if (loaded.policies.length === 0) {
     const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/guides/clusters.md#changing-policies)`
-    throw new AdmissionError('POLICY_INVALID', message, { faults: loaded.warnings.map(toFault) })
+    throw new AdmissionError('POLICY_INVALID', message, {
+      errors: loaded.warnings.map(toDiagnostic),
+    })
   }
   const deployment = await deploymentOf(config, loaded.policies, configFile)
-  const warnings = [...loaded.warnings.map(toFault), ...trust.notes()]
+  const warnings = [...loaded.warnings.map(toDiagnostic), ...trust.notes()]
   const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
   return { deployment, policies, trustedRoots, warnings }
 }
 
-/** A rejection handler that rethrows the config's faults together with those of its policies. */
-function withFaultsOfPolicies(
+/** A rejection handler that rethrows the config's errors together with those of its policies. */
+function withErrorsOfPolicies(
   configFile: string,
   tell: TellNote,
 ): (thrown: unknown) => Promise<never> {
   return async (thrown) => {
-    if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) throw thrown
+    if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) throw thrown
     const settings = await readPolicySettings(configFile)
-    const others = settings === undefined ? [] : await faultsOf(settings, tell)
+    const others = settings === undefined ? [] : await errorsOf(settings, tell)
     if (others.length === 0) throw thrown
-    const faults = [...thrown.faults, ...others]
-    const message = `${configFile} and its policies: ${countedFaults(faults)}`
-    throw new AdmissionError('CONFIG_INVALID', message, { faults, cause: thrown })
+    const errors = [...thrown.errors, ...others]
+    const message = `${configFile} and its policies: ${countErrors(errors)}`
+    throw new AdmissionError('CONFIG_INVALID', message, { errors, cause: thrown })
   }
 }
 
-async function faultsOf(
+async function errorsOf(
   { policies, options }: PolicySettings,
   tell: TellNote,
-): Promise<readonly Fault[]> {
+): Promise<readonly Diagnostic[]> {
   try {
     await loadPolicyFolder(policies, options, tell)
     return []
   } catch (thrown) {
-    const { message, faults } = toAdmissionError(thrown, 'reading the policies')
-    return faults.length === 0 ? [{ path: policies, message }] : faults
+    const { message, errors } = toAdmissionError(thrown, 'reading the policies')
+    return errors.length === 0 ? [{ path: policies, message }] : errors
   }
 }
 

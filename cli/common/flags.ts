@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import type { Operation } from '#shared/admission/types.ts'
 import { configOption } from './config-option.ts'
-import { badInput } from './faults.ts'
+import { badInput } from './errors.ts'
 
 /** An option that can be given many times. Its value is the list of all of them. */
 export function repeatable(flags: string, description: string): Option {

@@ -3,7 +3,7 @@ import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { MAX_INPUT_BYTES } from '#shared/limits/inputs.ts'
-import { badInput } from './faults.ts'
+import { badInput } from './errors.ts'
 import type { Io } from './io.ts'
 
 /** What messages call standard input, as kubectl's do. */

@@ -1,13 +1,13 @@
 import { fromUtf8 } from '#shared/bytes.ts'
 
 /** A line without its newline, or the reason it could not be read. */
-export type Line = { text: string } | { fault: string }
+export type Line = { text: string } | { error: string }
 
 const NEWLINE = 0x0a
 
 /**
  * Splits a UTF-8 stream into lines, yielding one batch per chunk and skipping blank lines. A line
- * longer than `maxBytes` is discarded and reported as a fault, which bounds memory.
+ * longer than `maxBytes` is discarded and reported as an error, which bounds memory.
  */
 export async function* linesOf(
   chunks: AsyncIterable<Uint8Array>,
@@ -31,7 +31,7 @@ export async function* linesOf(
 }
 
 function push(lines: Line[], line: Line): void {
-  if ('fault' in line || line.text.trim() !== '') lines.push(line)
+  if ('error' in line || line.text.trim() !== '') lines.push(line)
 }
 
 /** Buffers the current, unterminated line. */
@@ -57,13 +57,13 @@ class OpenLine {
     const length = this.#length
     this.#length = 0
     if (length > this.#maxBytes) {
-      return { fault: `a line of ${length} bytes; at most ${this.#maxBytes} are read` }
+      return { error: `a line of ${length} bytes; at most ${this.#maxBytes} are read` }
     }
     try {
       return { text: fromUtf8(this.#bytes.subarray(0, length)) }
     } catch {
       // The decoder throws for nothing else.
-      return { fault: 'a line is not UTF-8' }
+      return { error: 'a line is not UTF-8' }
     }
   }
 

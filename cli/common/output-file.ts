@@ -3,7 +3,7 @@ import { Option } from 'commander'
 import picocolors from 'picocolors'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { KIB } from '#shared/limits/units.ts'
-import { badInput } from './faults.ts'
+import { badInput } from './errors.ts'
 import type { Io } from './io.ts'
 import { escapeOutput } from './terminal.ts'
 

@@ -1,5 +1,5 @@
 import { Option } from 'commander'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { type ExitCode, FORMATS, type Format, type Io } from './io.ts'
 import { kubernetesYaml } from './kubernetes-yaml.ts'
 import { escapeOutput, escapePlain, mayForgeColors, withoutColors } from './terminal.ts'
@@ -22,16 +22,16 @@ function rendered(format: Format, data: unknown, text: () => string): string {
   }
 }
 
-/** Prints an error on one line, then its faults with their locations. Returns exit code 2. */
+/** Prints an error on one line, then its errors with their locations. Returns exit code 2. */
 export function printError(io: Io, command: string, thrown: unknown): ExitCode {
-  const faults = thrown instanceof AdmissionError ? faultList(thrown.faults) : ''
-  io.err(escapePlain(`${command}: ${errorText(thrown)}\n${faults}`))
+  const errors = thrown instanceof AdmissionError ? listErrors(thrown.errors) : ''
+  io.err(escapePlain(`${command}: ${errorText(thrown)}\n${errors}`))
   return 2
 }
 
-/** Faults one a line: `file:line:column  message`. */
-export function faultList(faults: readonly Fault[]): string {
-  return escapePlain(faults.map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`).join(''))
+/** Errors one a line: `file:line:column  message`. */
+export function listErrors(errors: readonly Diagnostic[]): string {
+  return escapePlain(errors.map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`).join(''))
 }
 
 function errorText(thrown: unknown): string {

@@ -3,7 +3,12 @@ import type { Config, PinnedKey } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { toBase64 } from '#shared/bytes.ts'
-import { AdmissionError, type ErrorCode, type Fault, toAdmissionError } from '#shared/errors.ts'
+import {
+  AdmissionError,
+  type Diagnostic,
+  type ErrorCode,
+  toAdmissionError,
+} from '#shared/errors.ts'
 import { type CompiledPolicy, draftOf } from '#shared/policy/types.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
@@ -17,7 +22,7 @@ const PINNING_MS = 60_000
  * deployment, so that the functions verify without KMS calls or credentials. Vault keys and keys
  * computed by expressions are still fetched at run time. Throws `CONFIG_INVALID` if
  * `kms.verifyRemotely` is set. If keys are unavailable or unusable, throws the first one's error
- * code with a fault for each.
+ * code with an error for each.
  */
 export async function pinKeys(
   { config, policies }: Deployment,
@@ -35,7 +40,7 @@ export async function pinKeys(
   ])
   const signal = AbortSignal.timeout(PINNING_MS)
   const keys = new Map<string, PinnedKey>()
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   let code: ErrorCode | undefined
   for (const reference of references) {
     try {
@@ -45,12 +50,12 @@ export async function pinKeys(
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'pinning')
       code ??= error.code
-      faults.push({ path: reference, message: error.message })
+      errors.push({ path: reference, message: error.message })
     }
   }
   if (code !== undefined) {
-    const lines = faults.map(({ path, message }) => `${path}: ${message}`)
-    throw new AdmissionError(code, `--pin-keys: ${lines.join('\n')}`, { faults })
+    const lines = errors.map(({ path, message }) => `${path}: ${message}`)
+    throw new AdmissionError(code, `--pin-keys: ${lines.join('\n')}`, { errors })
   }
   const pins = { fetchedAt: new Date(now()).toISOString(), keys: [...keys.values()] }
   return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies)

@@ -1,6 +1,6 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 
 /** Names that RFC 2606 reserves for examples, so that no endpoint can have them. */
 const EXAMPLE_HOST = /(^|\.)(example(\.(com|net|org))?|invalid)\.?$/
@@ -9,7 +9,7 @@ const EXAMPLE_HOST = /(^|\.)(example(\.(com|net|org))?|invalid)\.?$/
 export function placeholderNotes(
   config: Config,
   clusters: readonly ClusterConfig[] = config.clusters,
-): Fault[] {
+): Diagnostic[] {
   const notes = new Map<string, string>()
   for (const cluster of clusters) {
     const host = Object.values(endpointsOf(endpointOf(config, cluster)))

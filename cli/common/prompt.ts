@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { badInput } from './faults.ts'
+import { badInput } from './errors.ts'
 
 /** Reads one line from a terminal. Throws `CONFIG_INVALID` on Ctrl-C, Ctrl-D or the signal. */
 export function prompt(

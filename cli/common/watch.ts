@@ -1,7 +1,7 @@
 import { existsSync, type FSWatcher, readdirSync, statSync, watch } from 'node:fs'
 import path from 'node:path'
 import { fileReason } from '#cli/files/file-reason.ts'
-import { badInput } from './faults.ts'
+import { badInput } from './errors.ts'
 
 /** Debounce interval, milliseconds: editors save a file in several steps. */
 const SETTLE_MS = 100

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
@@ -15,7 +15,7 @@ export async function withAuthorities(
   folder: string,
   read: (file: string) => Promise<string>,
 ): Promise<Config> {
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   const clusters: ClusterConfig[] = []
   // Sequential, so that faults are reported in config order.
   for (const [index, cluster] of config.clusters.entries()) {
@@ -28,12 +28,12 @@ export async function withAuthorities(
       clusters.push({ ...cluster, api: { ...cluster.api, ca } })
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'reading the certificates')
-      faults.push({ path: `clusters[${index}].api.caFile`, message })
+      errors.push({ path: `clusters[${index}].api.caFile`, message })
     }
   }
-  if (faults.length === 0) return { ...config, clusters }
-  const lines = faults.map(({ path: where, message }) => `${where}: ${message}`)
-  throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults })
+  if (errors.length === 0) return { ...config, clusters }
+  const lines = errors.map(({ path: where, message }) => `${where}: ${message}`)
+  throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors })
 }
 
 /** Extracts only the certificates from PEM. Some tools store private keys alongside them. */

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { readText } from '#cli/files/read.ts'
-import { located, locatedFault, readYaml, type YamlFile } from '#cli/files/yaml.ts'
+import { located, locatedError, readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -21,7 +21,7 @@ export interface ConfigFiles {
   policyOptions: LoadOptions
 }
 
-/** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every fault. */
+/** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every error. */
 export async function readConfig(file: string, now: number = Date.now()): Promise<ConfigFiles> {
   const yaml = await readYaml(file)
   const checked = checkConfig(yaml)
@@ -37,7 +37,7 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
     const policyOptions = policyOptionsOf(config, trust, now)
     const notes = () => [
       ...yaml.lookalikes,
-      ...[...trust.notes(), ...configNotes(config, now)].map((note) => locatedFault(yaml, note)),
+      ...[...trust.notes(), ...configNotes(config, now)].map((note) => locatedError(yaml, note)),
     ]
     return { config, folder, trust: { ...trust, notes }, policyOptions }
   } catch (thrown) {
@@ -62,7 +62,7 @@ export async function readPolicySettings(
   }
 }
 
-/** Like `Promise.all`, but merges the faults of all rejections into one error. */
+/** Like `Promise.all`, but merges the errors of all rejections into one error. */
 async function allOf<T extends readonly unknown[]>(
   work: readonly [...{ [K in keyof T]: Promise<T[K]> }],
 ): Promise<T> {
@@ -70,15 +70,15 @@ async function allOf<T extends readonly unknown[]>(
   const thrown = settled.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []))
   // The results are in the order of `work`.
   if (thrown.length === 0) return (await Promise.all(work)) as unknown as T
-  const faults = thrown.flatMap((each) => {
-    if (!(each instanceof AdmissionError) || each.faults.length === 0) throw each
-    return each.faults
+  const errors = thrown.flatMap((each) => {
+    if (!(each instanceof AdmissionError) || each.errors.length === 0) throw each
+    return each.errors
   })
-  const lines = faults.map(({ path: where, message }) => `${where}: ${message}`)
-  throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults, cause: thrown[0] })
+  const lines = errors.map(({ path: where, message }) => `${where}: ${message}`)
+  throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors, cause: thrown[0] })
 }
 
-/** Validates the document, with any edits. Throws `CONFIG_INVALID` with every fault's position. */
+/** Validates the document, with any edits. Throws `CONFIG_INVALID` with every error's position. */
 export function checkConfig(yaml: YamlFile): Config {
   try {
     return parseConfig(yaml.document.toJS())

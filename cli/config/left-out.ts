@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { readText } from '#cli/files/read.ts'
 import { NO_PLACE } from '#shared/policy/document/places.ts'
-import type { PolicyFault } from '#shared/policy/types.ts'
+import type { PolicyError } from '#shared/policy/types.ts'
 
 /** The files of a policy folder that are read. Case counts, as it does for kubectl. */
 export const POLICY_NAME = /\.(ya?ml|json)$/
@@ -26,8 +26,8 @@ const POLICY_KIND =
  * A warning for each of these unread files that seems to be meant as a policy. They stay unread: a
  * forgotten copy would break the build, or bring an exception back.
  */
-export async function leftOutNotes(files: readonly string[]): Promise<PolicyFault[]> {
-  const notes: PolicyFault[] = []
+export async function leftOutNotes(files: readonly string[]): Promise<PolicyError[]> {
+  const notes: PolicyError[] = []
   for (const file of files) {
     const note = await leftOutNote(file)
     if (note !== undefined) notes.push(note)
@@ -40,7 +40,7 @@ export function isNoPolicyByName(name: string): boolean {
   return SET_ASIDE.test(name) || QUOTING.test(name)
 }
 
-async function leftOutNote(file: string): Promise<PolicyFault | undefined> {
+async function leftOutNote(file: string): Promise<PolicyError | undefined> {
   const name = path.basename(file)
   if (isNoPolicyByName(name) || IN_TOOL_FOLDER.test(file)) return undefined
   // Reading a FIFO would block until something writes to it.
@@ -55,7 +55,7 @@ async function leftOutNote(file: string): Promise<PolicyFault | undefined> {
 }
 
 /** A warning about a file as a whole. */
-export function fileNote(file: string, message: string): PolicyFault {
+export function fileNote(file: string, message: string): PolicyError {
   return { code: 'POLICY_NOTE', file, ...NO_PLACE, path: '', message }
 }
 

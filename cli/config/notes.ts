@@ -1,21 +1,21 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 
 /**
  * Warnings about a valid config: clusters that are in audit mode, have expired or share a token.
  */
-export function configNotes({ clusters }: Config, now: number): Fault[] {
+export function configNotes({ clusters }: Config, now: number): Diagnostic[] {
   return [...auditNotes(clusters), ...expiryNotes(clusters, now), ...tokenNotes(clusters)]
 }
 
-function auditNotes(clusters: readonly ClusterConfig[]): Fault[] {
+function auditNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {
   return clusters.flatMap(({ name, mode }, index) => {
     const message = `cluster ${name} is in audit mode: nothing is denied there; what would be is a warning and an audit annotation`
     return mode === 'audit' ? [{ path: `clusters[${index}].mode`, message }] : []
   })
 }
 
-function expiryNotes(clusters: readonly ClusterConfig[], now: number): Fault[] {
+function expiryNotes(clusters: readonly ClusterConfig[], now: number): Diagnostic[] {
   return clusters.flatMap(({ name, notAfter }, index) => {
     if (notAfter === undefined || Date.parse(notAfter) > now) return []
     const message = `cluster ${name} is unknown since ${notAfter}: remove it, or give it a later end`
@@ -24,7 +24,7 @@ function expiryNotes(clusters: readonly ClusterConfig[], now: number): Fault[] {
 }
 
 /** Finds tokens shared between clusters, as after copying a block. Each could pose as the other. */
-function tokenNotes(clusters: readonly ClusterConfig[]): Fault[] {
+function tokenNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {
   const first = new Map<string, { name: string; path: string }>()
   return clusters.flatMap(({ name, tokens }, index) =>
     tokens.flatMap((hash, at) => {

@@ -21,9 +21,9 @@ export function parseConfig(input: unknown): Config {
   const options = { error: describeIssue, reportInput: true, jitless: true }
   const result = CHECKED_CONFIG.safeParse(input, options)
   if (result.success) return toConfig(result.data)
-  const faults = listErrors(result.error.issues)
-  const lines = faults.map(({ path, message }) => `${path}: ${message}`)
-  throw new AdmissionError('CONFIG_INVALID', `invalid config:\n${lines.join('\n')}`, { faults })
+  const errors = listErrors(result.error.issues)
+  const lines = errors.map(({ path, message }) => `${path}: ${message}`)
+  throw new AdmissionError('CONFIG_INVALID', `invalid config:\n${lines.join('\n')}`, { errors })
 }
 
 /** The value at a path of a document that may have any shape. */

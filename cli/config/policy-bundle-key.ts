@@ -22,7 +22,7 @@ export async function withBundleKey(
     return { ...config, policyBundle: { ...policyBundle, key: { file, pem } } }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'reading the key')
-    const faults = [{ path: 'policyBundle.key.file', message }]
-    throw new AdmissionError('CONFIG_INVALID', `policyBundle.key.file: ${message}`, { faults })
+    const errors = [{ path: 'policyBundle.key.file', message }]
+    throw new AdmissionError('CONFIG_INVALID', `policyBundle.key.file: ${message}`, { errors })
   }
 }

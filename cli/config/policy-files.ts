@@ -1,24 +1,24 @@
 import { readdir, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { countedFaults } from '#cli/files/faults.ts'
+import { countErrors } from '#cli/files/errors.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText, type TextFile, unreadable } from '#cli/files/read.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import type { LoadedPolicies, PolicyFault } from '#shared/policy/types.ts'
+import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
 import { fileNote, leftOutNotes, POLICY_NAME } from './left-out.ts'
 
 /** The files that were read, and a warning for each file that brings less than it seems to. */
 export interface PolicyFolder {
   files: TextFile[]
-  notes: PolicyFault[]
+  notes: PolicyError[]
 }
 
 /** Shows the user a warning about a file of the policy folder. */
-export type TellNote = (note: PolicyFault) => void
+export type TellNote = (note: PolicyError) => void
 
-/** The files of `readPolicyFolder`. Its warnings come first, since they may explain a fault. */
+/** The files of `readPolicyFolder`. Its warnings come first, since they may explain an error. */
 export async function readPolicyFiles(where: string, tell: TellNote): Promise<TextFile[]> {
   const { files, notes } = await readPolicyFolder(where)
   for (const note of notes) tell(note)
@@ -42,7 +42,7 @@ export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
 }
 
 /** A failed export or an unsaved editor leaves an empty file where a policy is expected. */
-function withNotes(files: TextFile[], leftOut: readonly PolicyFault[]): PolicyFolder {
+function withNotes(files: TextFile[], leftOut: readonly PolicyError[]): PolicyFolder {
   const empty = files.filter(({ text }) => text.trim() === '')
   const notes = empty.map(({ file }) => fileNote(file, 'is empty: it holds no policy'))
   return { files, notes: [...leftOut, ...notes] }
@@ -50,7 +50,7 @@ function withNotes(files: TextFile[], leftOut: readonly PolicyFault[]): PolicyFo
 
 /** Reads the named files of a folder. Throws `POLICY_INVALID` listing all that are unreadable. */
 async function readAll(folder: string, names: readonly string[]): Promise<TextFile[]> {
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   const files: TextFile[] = []
   for (const name of names) {
     const file = path.join(folder, name)
@@ -62,16 +62,16 @@ async function readAll(folder: string, names: readonly string[]): Promise<TextFi
     } catch (thrown) {
       // Unwrap our own error, whose message would repeat the path.
       const cause = thrown instanceof AdmissionError ? (thrown.cause ?? thrown) : thrown
-      faults.push({ path: file, message: fileReason(cause) })
+      errors.push({ path: file, message: fileReason(cause) })
     }
   }
-  if (faults.length === 0) return files
-  throw new AdmissionError('POLICY_INVALID', `${folder}: ${countedFaults(faults)}`, { faults })
+  if (errors.length === 0) return files
+  throw new AdmissionError('POLICY_INVALID', `${folder}: ${countErrors(errors)}`, { errors })
 }
 
 /**
  * Loads the policies of a folder or file, with their warnings. Loading is all or nothing: throws
- * `POLICY_INVALID` with the `file:line:column` and path of every fault.
+ * `POLICY_INVALID` with the `file:line:column` and path of every error.
  */
 export async function loadPolicyFolder(
   where: string,
@@ -81,13 +81,19 @@ export async function loadPolicyFolder(
   const files = await readPolicyFiles(where, tell)
   const named = files.map(({ file, text }) => ({ name: file, text }))
   const loaded = await loadPolicies(named, options)
-  if (loaded.faults.length === 0) return loaded
-  const faults = loaded.faults.map(toFault)
-  throw new AdmissionError('POLICY_INVALID', `${where}: ${countedFaults(faults)}`, { faults })
+  if (loaded.errors.length === 0) return loaded
+  const errors = loaded.errors.map(toDiagnostic)
+  throw new AdmissionError('POLICY_INVALID', `${where}: ${countErrors(errors)}`, { errors })
 }
 
-/** Converts a policy fault to a Fault whose path is `file:line:column`. */
-export function toFault({ file, line, column, path: where, message }: PolicyFault): Fault {
+/** Converts a policy error to a Error whose path is `file:line:column`. */
+export function toDiagnostic({
+  file,
+  line,
+  column,
+  path: where,
+  message,
+}: PolicyError): Diagnostic {
   const place = line > 0 ? `${file}:${line}:${column}` : file
   return { path: place, message: where === '' ? message : `${where}: ${message}` }
 }

@@ -56,8 +56,8 @@ export const STAND_IN = {
 }
 
 /**
- * Extracts the policy settings from an invalid config, so that config and policy faults can be
- * reported together. Undefined if those settings are invalid, which would cause spurious faults.
+ * Extracts the policy settings from an invalid config, so that config and policy errors can be
+ * reported together. Undefined if those settings are invalid, which would cause spurious errors.
  */
 export async function settingsBesideFaults(
   document: unknown,

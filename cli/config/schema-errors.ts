@@ -2,7 +2,7 @@
 // the config, because it may be a secret that was pasted in place of its variable's name.
 import * as z from 'zod'
 import { didYouMean } from '#shared/edit-distance.ts'
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 
 type Path = readonly PropertyKey[]
 
@@ -56,7 +56,7 @@ function describeNonString(value: unknown): string {
 }
 
 /** Lists issues from the outside in: zod has those of an object after those of its members. */
-export function listErrors(issues: readonly z.core.$ZodIssue[]): Fault[] {
+export function listErrors(issues: readonly z.core.$ZodIssue[]): Diagnostic[] {
   const sorted: ConfigError[] = []
   for (const issue of issues.flatMap(resolveUnion)) {
     const errors = expand(issue)

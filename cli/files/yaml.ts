@@ -7,16 +7,16 @@ import {
   visit,
   type YAMLParseError,
 } from 'yaml'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_YAML_ALIASES } from '#shared/limits/documents.ts'
-import { lookalikeFaults, lookalikesIn } from '#shared/yaml/lookalikes.ts'
+import { lookalikeErrors, lookalikesIn } from '#shared/yaml/lookalikes.ts'
 import { indentingTabs } from '#shared/yaml/tabs.ts'
-import { countedFaults } from './faults.ts'
+import { countErrors } from './errors.ts'
 import { fileReason } from './file-reason.ts'
 import { readText, type TextFile } from './read.ts'
 
 /** A YAML syntax error and its offset. */
-interface YamlSyntaxFault {
+interface YamlSyntaxError {
   offset: number
   message: string
 }
@@ -31,30 +31,30 @@ const FIXES: { readonly [Code in YAMLParseError['code']]?: string } = {
 }
 
 /** Everything that keeps a document from being read, aliases without an anchor included. */
-function yamlFaults(document: Document, text: string): YamlSyntaxFault[] {
+function yamlErrors(document: Document, text: string): YamlSyntaxError[] {
   const tabs = indentingTabs(text, document.errors)
   if (tabs.length > 0) return tabs.map((offset) => ({ offset, message: TAB }))
-  const faults = document.errors.map(({ code, pos, message }) => ({
+  const errors = document.errors.map(({ code, pos, message }) => ({
     offset: pos[0],
     message: FIXES[code] ?? message,
   }))
-  if (faults.length > 0) return faults
+  if (errors.length > 0) return errors
   visit(document, {
     Alias: (_, alias) => {
       if (isAlias(alias) && alias.resolve(document) === undefined) {
         const message = 'there is no anchor of this name above'
-        faults.push({ offset: alias.range?.[0] ?? 0, message })
+        errors.push({ offset: alias.range?.[0] ?? 0, message })
       }
     },
   })
-  return faults
+  return errors
 }
 
 /** A parsed YAML file that maps paths to source positions. */
 export interface YamlFile extends TextFile {
   document: Document
   /** No-break spaces and their kin, each at its `file:line:column`. */
-  lookalikes: readonly Fault[]
+  lookalikes: readonly Diagnostic[]
   /** `file:line:column` of the node at a path such as `clusters[0].name`, or of the closest one above it. */
   locate: (path: string) => string
 }
@@ -68,10 +68,10 @@ export async function readYaml(file: string): Promise<YamlFile> {
     const { line, col } = lineCounter.linePos(offset)
     return `${file}:${line}:${col}`
   }
-  const placed = ({ offset, message }: YamlSyntaxFault) => ({ path: at(offset), message })
-  const lookalikes = lookalikeFaults(text, lookalikesIn(text)).map(placed)
-  const faults = yamlFaults(document, text).map(placed)
-  if (faults.length > 0) throw configError(file, lookalikes.length > 0 ? lookalikes : faults)
+  const placed = ({ offset, message }: YamlSyntaxError) => ({ path: at(offset), message })
+  const lookalikes = lookalikeErrors(text, lookalikesIn(text)).map(placed)
+  const errors = yamlErrors(document, text).map(placed)
+  if (errors.length > 0) throw configError(file, lookalikes.length > 0 ? lookalikes : errors)
   try {
     document.toJS({ maxAliasCount: MAX_YAML_ALIASES })
   } catch (thrown) {
@@ -80,28 +80,28 @@ export async function readYaml(file: string): Promise<YamlFile> {
   return { file, text, document, lookalikes, locate: (where) => at(offsetOf(document, where)) }
 }
 
-/** Adds file positions to an error whose faults are config paths. Other errors pass unchanged. */
+/** Adds file positions to an error whose errors are config paths. Other errors pass unchanged. */
 export function located(yaml: YamlFile, thrown: unknown): unknown {
-  if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) return thrown
-  const faults = thrown.faults.map((fault) => locatedFault(yaml, fault))
+  if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) return thrown
+  const errors = thrown.errors.map((error) => locatedError(yaml, error))
   // On its line, a lookalike is the cause of whatever else is said.
   const lines = new Set(yaml.lookalikes.map(lineOf))
-  const others = faults.filter((fault) => !lines.has(lineOf(fault)))
+  const others = errors.filter((error) => !lines.has(lineOf(error)))
   return configError(yaml.file, [...yaml.lookalikes, ...others], thrown)
 }
 
-function lineOf({ path: place }: Fault): string {
+function lineOf({ path: place }: Diagnostic): string {
   return place.replace(/:\d+$/, '')
 }
 
-/** Converts a fault at a document path to one at `file:line:column`. */
-export function locatedFault(yaml: YamlFile, { path: where, message }: Fault): Fault {
+/** Converts an error at a document path to one at `file:line:column`. */
+export function locatedError(yaml: YamlFile, { path: where, message }: Diagnostic): Diagnostic {
   return { path: yaml.locate(where), message: `${where}: ${message}` }
 }
 
-function configError(file: string, faults: readonly Fault[], cause?: unknown): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', `${file}: ${countedFaults(faults)}`, {
-    faults,
+function configError(file: string, errors: readonly Diagnostic[], cause?: unknown): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', `${file}: ${countErrors(errors)}`, {
+    errors,
     cause,
   })
 }

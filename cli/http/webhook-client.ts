@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import { pipeline } from 'node:stream'
 import { checkServerIdentity } from 'node:tls'
 import { createGunzip } from 'node:zlib'
-import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
+import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import { transportText } from './transport-text.ts'
@@ -12,7 +12,7 @@ import { transportText } from './transport-text.ts'
 /** As much of a call as goes over the wire. */
 type WireCall = Pick<HookCall, 'url' | 'caBundle' | 'review' | 'timeoutMs'>
 
-export interface HttpsAnswererOptions {
+export interface HttpsWebhookClientOptions {
   /**
    * Where to connect instead of a URL's host, such as a port-forward to a Service. The certificate
    * must still be valid for the URL's host name.
@@ -20,7 +20,7 @@ export interface HttpsAnswererOptions {
   connectTo?: (url: URL) => { host: string; port: number } | undefined
 }
 
-export interface HttpsAnswerer {
+export interface HttpsWebhookClient {
   /** One HTTP exchange, without redirects or retries. Never throws. */
   answer(call: WireCall): Promise<HookReply>
   close(): void
@@ -29,7 +29,9 @@ export interface HttpsAnswerer {
 const BY = 'HTTPS'
 
 /** Calls webhooks over the network and keeps connections alive, as the API server does. */
-export function httpsAnswerer({ connectTo }: HttpsAnswererOptions = {}): HttpsAnswerer {
+export function createHttpsClient({
+  connectTo,
+}: HttpsWebhookClientOptions = {}): HttpsWebhookClient {
   // A certificate is checked once per connection, so only calls that trust alike may share one.
   const agents = new Map<string, https.Agent>()
   const route = (url: URL, caBundle: string): https.RequestOptions => {

@@ -1,30 +1,32 @@
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import {
+  createScriptedClient,
   type ScriptedAnswer,
-  scriptedAnswerer,
   scriptedReply,
 } from '#shared/apiserver/answers/scripted.ts'
 import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { readAnswers } from '#shared/apiserver/input/answers.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { isPlainObject, record, refuse } from './arguments.ts'
 import { jsonValue, plainJson } from './json.ts'
 
-export const unanswered: Answerer = async () => ({
+export const unanswered: WebhookClient = async () => ({
   by: 'nobody',
   type: 'unknown',
   reason: 'no webhook is called over the network; give its answer in the option answers',
 })
 
 /** The option `answers`, by webhook name. */
-export function answerers(value: unknown, name: string): Map<string, Answerer> {
+export function webhookClients(value: unknown, name: string): Map<string, WebhookClient> {
   const given = Object.entries(record(value, name))
-  return new Map(given.map(([hook, answer]) => [hook, answererOf(answer, `${name}["${hook}"]`)]))
+  return new Map(
+    given.map(([hook, answer]) => [hook, createWebhookClient(answer, `${name}["${hook}"]`)]),
+  )
 }
 
-function answererOf(answer: unknown, name: string): Answerer {
-  if (typeof answer !== 'function') return scriptedAnswerer({ '*': scriptOf(answer, name) })
+function createWebhookClient(answer: unknown, name: string): WebhookClient {
+  if (typeof answer !== 'function') return createScriptedClient({ '*': scriptOf(answer, name) })
   // What the function throws ends the simulation. As a failed call, `Ignore` would forgive a bug.
   return async (call) => {
     if (call.review === undefined)
@@ -47,8 +49,8 @@ function scriptOf(value: unknown, name: string): ScriptedAnswer[] {
   for (const each of [value].flat())
     if (isPlainObject(each) && 'allowed' in each && each.allowed === undefined)
       refuse(`${name}.allowed`, 'true or false', undefined)
-  const { scripts, faults } = readAnswers(name, stringifyJson({ script: jsonValue(value, name) }))
-  if (faults[0] !== undefined) throw new TypeError(`${name}: ${faults[0].message}`)
+  const { scripts, errors } = readAnswers(name, stringifyJson({ script: jsonValue(value, name) }))
+  if (errors[0] !== undefined) throw new TypeError(`${name}: ${errors[0].message}`)
   return scripts.script ?? []
 }
 

@@ -1,5 +1,5 @@
 // Everything exported here is a promise to other programs: see docs/reference/module.md.
-export type { InputFault, InputPlace } from '#shared/apiserver/source.ts'
+export type { InputError as InputFault, InputPlace } from '#shared/apiserver/source.ts'
 export type { ScanFinding, ScannedObject, ScanReport } from '#shared/scan/report.ts'
 export { render } from './render.ts'
 export { fix, scan } from './scan.ts'

@@ -1,9 +1,9 @@
-import { imageAnswerer } from '#cli/pages/playground/engine/image-answerer.ts'
+import { createImageClient } from '#cli/pages/playground/engine/image-client.ts'
 import { isImageCall, loadImagePolicies } from '#cli/pages/playground/engine/image-policies.ts'
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { resemblesImagePolicy } from '#shared/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/apiserver/input/options.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 
 const OFFLINE =
@@ -13,16 +13,16 @@ const OFFLINE =
 export async function imageWebhooks(
   files: readonly (ScanFile & { objects: InputObject[] })[],
   settings: Pick<SimulationInput, 'minor' | 'namespace'>,
-  otherwise: Answerer,
+  otherwise: WebhookClient,
 ) {
   const documents = files.flatMap(({ objects }) => objects.filter(resemblesImagePolicy))
-  const { policies, cluster, faults, notes } = await loadImagePolicies(files, documents, settings)
-  const engine = imageAnswerer(policies, Date.now())
-  const answer: Answerer = async (call) =>
+  const { policies, cluster, errors, notes } = await loadImagePolicies(files, documents, settings)
+  const engine = createImageClient(policies, Date.now())
+  const answer: WebhookClient = async (call) =>
     isImageCall(call) ? { ...(await engine.answer(call)), by: 'Countersign' } : otherwise(call)
   return {
     configurations: cluster,
-    faults,
+    errors,
     answer,
     startRequest: engine.startRequest,
     notes: () => [...notes.map(({ message }) => message), ...engine.notes().map(() => OFFLINE)],

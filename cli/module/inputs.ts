@@ -1,4 +1,4 @@
-import type { InputFault } from '#shared/apiserver/source.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
 import { isJsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import {
@@ -39,12 +39,12 @@ export function inputFiles(input: unknown, name: string): ScanFile[] {
 }
 
 /** A helm or kubectl that failed prints nothing, and that must not pass. An empty file may be meant. */
-export function emptyTexts(inputs: Record<string, unknown>): InputFault[] {
-  const faultsOf = (input: unknown, name: string): InputFault[] => {
-    if (Array.isArray(input)) return input.flatMap((item, at) => faultsOf(item, `${name}[${at}]`))
+export function emptyTexts(inputs: Record<string, unknown>): InputError[] {
+  const errorsOf = (input: unknown, name: string): InputError[] => {
+    if (Array.isArray(input)) return input.flatMap((item, at) => errorsOf(item, `${name}[${at}]`))
     return typeof input === 'string' && input.trim() === '' ? [{ message: `${name} is empty` }] : []
   }
-  return Object.entries(inputs).flatMap(([name, input]) => faultsOf(input, name))
+  return Object.entries(inputs).flatMap(([name, input]) => errorsOf(input, name))
 }
 
 function fileOf(input: unknown, name: string): ScanFile {

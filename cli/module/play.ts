@@ -1,4 +1,3 @@
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { simulationData } from '#shared/apiserver/display/data.ts'
 import {
   isImagePolicy,
@@ -7,8 +6,9 @@ import {
 } from '#shared/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/apiserver/input/options.ts'
 import { simulate } from '#shared/apiserver/input/simulate.ts'
-import type { InputFault, InputObject } from '#shared/apiserver/source.ts'
+import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { checkWebhookNames, unanswered } from './answers.ts'
 import { plainJson } from './json.ts'
@@ -18,9 +18,9 @@ type Role = 'manifests' | 'cluster' | 'old'
 
 /** The checked arguments of `simulate`. */
 export interface SimulateArguments extends Record<Role, readonly ScanFile[]> {
-  answers: ReadonlyMap<string, Answerer>
+  answers: ReadonlyMap<string, WebhookClient>
   settings: Omit<SimulationInput, Role>
-  faults: readonly InputFault[]
+  errors: readonly InputError[]
 }
 
 export async function play(
@@ -28,19 +28,19 @@ export async function play(
   checkpoint?: () => Promise<void>,
 ): Promise<SimulationReport> {
   const { answers, settings } = given
-  const { input, imageFiles, faults } = readInputs(given)
-  if (faults.length > 0) return reportOf([], faults)
+  const { input, imageFiles, errors } = readInputs(given)
+  if (errors.length > 0) return reportOf([], errors)
 
   const others = answers.get('*') ?? unanswered
   const images =
     imageFiles[0] &&
     (await (await import('./images.ts')).imageWebhooks(imageFiles, settings, others))
-  if (images?.faults.length) return reportOf([], images.faults)
+  if (images?.errors.length) return reportOf([], images.errors)
   const cluster = [...input.cluster, ...(images?.configurations ?? [])]
   checkWebhookNames(answers.keys(), [...cluster, ...input.old, ...input.manifests])
 
   // An answer for `*` must not switch the image policies off.
-  const answer: Answerer = async (call) => {
+  const answer: WebhookClient = async (call) => {
     await checkpoint?.()
     return (answers.get(call.webhook) ?? images?.answer ?? others)(call)
   }
@@ -50,7 +50,7 @@ export async function play(
   }
   const ports = { answer, startedAt: Date.now(), random: Math.random }
   const played = await simulate({ ...settings, ...input, cluster, onRequest }, ports)
-  return reportOf(played.simulations, played.faults, images?.notes())
+  return reportOf(played.simulations, played.errors, images?.notes())
 }
 
 function readInputs(given: SimulateArguments) {
@@ -59,14 +59,14 @@ function readInputs(given: SimulateArguments) {
   const [manifests, cluster, old] = [read('manifests'), read('cluster'), read('old')]
   const input = { manifests: served(manifests), cluster: served(cluster), old: served(old) }
   const files = [...manifests, ...cluster, ...old]
-  const faults = [given, ...files].flatMap((each) => each.faults)
-  if (faults.length === 0 && input.manifests.length === 0)
-    faults.push({ message: 'the manifests hold no object to submit' })
+  const errors = [given, ...files].flatMap((each) => each.errors)
+  if (errors.length === 0 && input.manifests.length === 0)
+    errors.push({ message: 'the manifests hold no object to submit' })
   for (const { locate } of old.flatMap(({ objects }) => objects.filter(isImagePolicy)))
-    faults.push({ message: 'an image policy belongs in the option with', place: locate?.('kind') })
+    errors.push({ message: 'an image policy belongs in the option with', place: locate?.('kind') })
   return {
     input,
-    faults,
+    errors,
     imageFiles: files.filter(({ objects }) => objects.some(resemblesImagePolicy)),
   }
 }
@@ -78,10 +78,10 @@ function served(files: readonly { objects: InputObject[] }[]): InputObject[] {
 
 function reportOf(
   simulations: readonly Simulation[],
-  faults: readonly InputFault[],
+  errors: readonly InputError[],
   notes: readonly string[] = [],
 ): SimulationReport {
   const data = simulationData(simulations, notes)
-  const verdict = faults.length > 0 && data.verdict === 'admitted' ? 'undecided' : data.verdict
-  return plainJson({ ...data, verdict, faults })
+  const verdict = errors.length > 0 && data.verdict === 'admitted' ? 'undecided' : data.verdict
+  return plainJson({ ...data, verdict, faults: errors })
 }

@@ -92,7 +92,7 @@ function scanInput(
     hasControllers: options.controllers,
     isStrict: options.strict,
     failsOnWarnings: options.failOnWarn,
-    faults: emptyTexts({
+    errors: emptyTexts({
       manifests,
       policies: given.policies,
       library: given.library,

@@ -1,7 +1,7 @@
 import { objectAt } from '#shared/apiserver/fields.ts'
 import { contradictionIn, settingsFrom } from '#shared/apiserver/input/flags.ts'
 import { abortable } from './abort.ts'
-import { answerers } from './answers.ts'
+import { webhookClients } from './answers.ts'
 import {
   type CheckedOptions,
   flag,
@@ -19,7 +19,7 @@ import type { ManifestInput, ModuleSimulateOptions, SimulationReport } from './t
 const READERS = {
   ...COMMON_READERS,
   with: inputFiles,
-  answers: answerers,
+  answers: webhookClients,
   operation: oneOf(['CREATE', 'UPDATE', 'DELETE', 'CONNECT']),
   subresource: text,
   patch: (value, name) => jsonValue(Array.isArray(value) ? value : record(value, name), name),
@@ -44,7 +44,7 @@ export async function simulate(
     old: checked.old ?? [],
     answers: checked.answers ?? new Map(),
     settings: settingsOf(checked),
-    faults: emptyTexts({ manifests, with: options.with, old: options.old }),
+    errors: emptyTexts({ manifests, with: options.with, old: options.old }),
   }
   return abortable(checked.signal, (checkpoint) => play(given, checkpoint))
 }

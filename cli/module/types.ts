@@ -1,5 +1,5 @@
 import type { GroupVersionResource, Operation, UserInfo } from '#shared/admission/types.ts'
-import type { InputFault } from '#shared/apiserver/source.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
 
@@ -55,7 +55,7 @@ export interface FixResult {
   /** Every manifest, in the order given, with the number of fixes that its text now has. */
   files: { name: string; text: string; fixed: number }[]
   /** Fixes that could not be applied, and why. */
-  left: InputFault[]
+  left: InputError[]
   /** The scan of `files`. */
   report: ScanReport
 }
@@ -160,10 +160,10 @@ interface SimulatedRequest {
 
 /** What `countersign simulate -o json` prints, and `faults`. */
 export interface SimulationReport {
-  /** `undecided`: nothing was refused, but there are faults or a webhook could not be asked. */
+  /** `undecided`: nothing was refused, but there are errors or a webhook could not be asked. */
   verdict: 'admitted' | 'refused' | 'undecided'
   requests: readonly SimulatedRequest[]
   notes: readonly string[]
   /** Input that could not be used. */
-  faults: readonly InputFault[]
+  faults: readonly InputError[]
 }

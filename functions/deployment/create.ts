@@ -1,12 +1,12 @@
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { canonicalJson, type JsonValue } from '#shared/json.ts'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
 import { type OutsideNeed, outsideNeeds } from '#shared/policy/outside.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
 import type { Deployment } from './deployment.ts'
-import { imageReviewFaults, reviewedCluster } from './image-review-policies.ts'
+import { imageReviewErrors, reviewedCluster } from './image-review-policies.ts'
 
 /**
  * A Deployment of a config and policies. Throws `CONFIG_INVALID` when a cluster names a policy that is not there, or has one that needs what the
@@ -17,17 +17,17 @@ export async function createDeployment(
   policies: readonly CompiledPolicy[],
 ): Promise<Deployment> {
   const names = new Set(policies.map(policyKey))
-  const faults = [
+  const errors = [
     ...config.clusters.flatMap((cluster, index) => missingPolicies(cluster, index, names)),
     ...config.clusters.flatMap((cluster, index) => missingExceptions(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => missingClusterApi(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => unselectedReviews(cluster, index, policies)),
-    ...config.clusters.flatMap((cluster, index) => imageReviewFaults(cluster, index, policies)),
+    ...config.clusters.flatMap((cluster, index) => imageReviewErrors(cluster, index, policies)),
     ...missingHttpAccess(config, policies),
   ]
-  if (faults.length > 0) {
-    const lines = faults.map(({ path, message }) => `${path}: ${message}`)
-    throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults })
+  if (errors.length > 0) {
+    const lines = errors.map(({ path, message }) => `${path}: ${message}`)
+    throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors })
   }
   return hashed(config, policies)
 }
@@ -47,7 +47,7 @@ function missingPolicies(
   cluster: ClusterConfig,
   index: number,
   names: ReadonlySet<string>,
-): Fault[] {
+): Diagnostic[] {
   return (cluster.policies ?? []).flatMap((name, at) =>
     names.has(name)
       ? []
@@ -65,7 +65,7 @@ function missingExceptions(
   { exceptions = [] }: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
-): Fault[] {
+): Diagnostic[] {
   if (exceptions.length === 0) return []
   const names = new Set(policies.flatMap((policy) => policy.exceptions.map(({ name }) => name)))
   return exceptions.flatMap((name, at) =>
@@ -85,7 +85,7 @@ function missingClusterApi(
   cluster: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
-): Fault[] {
+): Diagnostic[] {
   if (cluster.api !== undefined) return []
   return needsAmong(policies, 'cluster')
     .filter(({ key }) => cluster.policies?.includes(key) ?? true)
@@ -100,7 +100,7 @@ function unselectedReviews(
   cluster: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
-): Fault[] {
+): Diagnostic[] {
   if (cluster.api !== undefined || cluster.imageReview === undefined) return []
   const { policies: listed } = reviewedCluster(cluster)
   const path = `clusters[${index}].imageReview`
@@ -113,7 +113,7 @@ function unselectedReviews(
     }))
 }
 
-function missingHttpAccess({ http }: Config, policies: readonly CompiledPolicy[]): Fault[] {
+function missingHttpAccess({ http }: Config, policies: readonly CompiledPolicy[]): Diagnostic[] {
   return needsAmong(policies, 'http').flatMap(({ key, source, path, isNamespaced }) => {
     const where = `policy ${key} (${source}) uses http.* in ${path}`
     if (http === undefined) {

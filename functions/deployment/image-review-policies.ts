@@ -1,4 +1,4 @@
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { ClusterConfig } from './config.ts'
@@ -20,11 +20,11 @@ export function reviewedCluster({
  * Checks that a cluster's image reviews, if enabled, can be decided. Reports listed policies that
  * do not exist, and policies that need data which an ImageReview does not carry.
  */
-export function imageReviewFaults(
+export function imageReviewErrors(
   cluster: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
-): Fault[] {
+): Diagnostic[] {
   if (cluster.imageReview === undefined) return []
   const path = `clusters[${index}].imageReview`
   const names = new Set(policies.map(policyKey))
@@ -43,7 +43,7 @@ function undecidable(
   cluster: ClusterConfig,
   path: string,
   policies: readonly CompiledPolicy[],
-): Fault[] {
+): Diagnostic[] {
   const { policies: listed, exceptions } = reviewedCluster(cluster)
   const counting = exceptions && new Set(exceptions)
   const asked = policies

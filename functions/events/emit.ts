@@ -1,4 +1,4 @@
-import { logFault } from '#functions/adapters/log.ts'
+import { logError } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { type PolicyEvent, policyEvents } from '#shared/reports/event.ts'
@@ -21,7 +21,7 @@ export function createEvents(config: Config, platform: Platform): EmitEvents | u
       const work = sinks.deliver(emitted)
       after?.(work, leftMs)
     } catch (thrown) {
-      logFault(log, thrown, 'telling of events')
+      logError(log, thrown, 'telling of events')
     }
   }
 }
@@ -48,7 +48,7 @@ class LazySinks {
       this.#set ??= createSinks(this.#config, this.#platform)
       await this.#set.deliver(events)
     } catch (thrown) {
-      logFault(this.#platform.log, thrown, 'telling of events')
+      logError(this.#platform.log, thrown, 'telling of events')
     }
   }
 }

@@ -1,4 +1,4 @@
-import { logFault } from '#functions/adapters/log.ts'
+import { logError } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Reviewed } from '#shared/reports/event.ts'
@@ -22,7 +22,7 @@ export function lazyEvents(config: Config, platform: Platform): EmitEvents | und
       })
       await rest
     } catch (thrown) {
-      logFault(platform.log, thrown, 'telling of events')
+      logError(platform.log, thrown, 'telling of events')
     }
   }
   return (reviewed, leftMs, after) => {

@@ -12,8 +12,8 @@ import { type EngineCall, type EngineDecision, pinScopeOf } from '#shared/engine
 import {
   type AdmissionError,
   type ErrorCode,
-  publicFault,
   toAdmissionError,
+  toPublicError,
 } from '#shared/errors.ts'
 import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
@@ -189,7 +189,7 @@ export async function evaluate(
 
 /** Denies an object that could not be checked. The message of an internal error is only logged. */
 export function denyUnchecked(error: AdmissionError): Decision {
-  return errorDecision(publicFault(error))
+  return errorDecision(toPublicError(error))
 }
 
 /**

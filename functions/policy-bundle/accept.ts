@@ -7,7 +7,7 @@ import { POLICY_BUNDLE_SKEW_MS } from '#shared/limits/policy-bundle.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, draftOf, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
-import { refused } from './faults.ts'
+import { refused } from './errors.ts'
 import { type Audience, audienceOf, type PolicyPayload, readPayload } from './payload.ts'
 
 /** A policy bundle that has passed every check. */

@@ -3,7 +3,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson } from '#shared/json.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { type Envelope, openEnvelope } from '#shared/signature/dsse.ts'
-import { refused } from './faults.ts'
+import { refused } from './errors.ts'
 import type { BundleKey } from './key.ts'
 import { PAYLOAD_TYPE } from './payload.ts'
 

@@ -1,4 +1,4 @@
-import { logFault } from '#functions/adapters/log.ts'
+import { logError } from '#functions/adapters/log.ts'
 import { INTERNAL_ERROR } from '#functions/middleware/http.ts'
 import type { FollowOptions, RefreshableApp } from './refresher.ts'
 
@@ -21,7 +21,7 @@ export function followBundles(options: FollowOptions): RefreshableApp {
       try {
         return await (refresher ?? (await load())).fetch(request, bindings)
       } catch (thrown) {
-        logFault(options.platform.log, thrown, 'answering')
+        logError(options.platform.log, thrown, 'answering')
         return INTERNAL_ERROR
       }
     },

@@ -5,8 +5,8 @@ import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
 import { MAX_POLICY_BUNDLE_VALUES } from '#shared/limits/policy-bundle.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { refused } from './faults.ts'
-import { policyFault } from './shape/policy.ts'
+import { refused } from './errors.ts'
+import { policyError } from './shape/policy.ts'
 
 /** DSSE payload type of a policy bundle. */
 export const PAYLOAD_TYPE = 'application/vnd.countersign.policies.v1+json'
@@ -129,8 +129,8 @@ function readPolicies(
   }
   const policies = unpack({ policies: packed as PackedPolicies['policies'], roots })
   for (const [index, policy] of policies.entries()) {
-    const fault = policyFault(policy)
-    if (fault !== undefined) throw refused(`policies[${index}]: ${fault}`)
+    const error = policyError(policy)
+    if (error !== undefined) throw refused(`policies[${index}]: ${error}`)
   }
   return policies
 }

@@ -18,7 +18,7 @@ import { wait, withTimeout } from '#shared/timeout.ts'
 import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
 import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
-import { asBundleFault } from './faults.ts'
+import { asBundleError } from './errors.ts'
 import { type BundleKey, bundleKey } from './key.ts'
 import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
 import { fetchBundle, nameOf } from './source/fetch.ts'
@@ -240,7 +240,7 @@ class PolicyRefresher implements RefreshableApp {
       const isSwapped = found !== undefined && this.#swap(found)
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
     } catch (thrown) {
-      return outcomeOf(asBundleFault(thrown, where), this.#inUse?.accepted)
+      return outcomeOf(asBundleError(thrown, where), this.#inUse?.accepted)
     }
   }
 

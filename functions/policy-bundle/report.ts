@@ -27,7 +27,7 @@ const DEFINITION = [
 
 /**
  * The log record of a refresh: the policy bundle in use, the time since the last success, and any
- * error. With `metrics`, the age and fault count are also embedded metrics.
+ * error. With `metrics`, the age and error count are also embedded metrics.
  */
 export function bundleRecord(
   outcome: RefreshResult,
@@ -42,7 +42,7 @@ export function bundleRecord(
     phase,
     ...inUse(accepted),
     policyBundleAge: Math.max(0, Math.round(ageMs / 1000)),
-    policyBundleFaults: error === undefined ? 0 : 1,
+    policyBundleErrors: error === undefined ? 0 : 1,
     ...(error && { error: { code: error.code, message: error.message } }),
     ...(metrics && { _aws: { Timestamp: now, CloudWatchMetrics: DEFINITION } }),
   }

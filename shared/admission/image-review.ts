@@ -39,20 +39,20 @@ export function parseImageReview(value: JsonValue): ImageReview {
   const wanted = { apiVersion: IMAGE_REVIEW_API_VERSION, kind: 'ImageReview' }
   for (const [key, expected] of Object.entries(wanted)) {
     const found = getOwn(review, key)
-    if (found !== expected) reader.fault(key, `must be "${expected}", is ${describe(found)}`)
+    if (found !== expected) reader.addError(key, `must be "${expected}", is ${describe(found)}`)
   }
   const spec = reader.object('spec', getOwn(review, 'spec')) ?? {}
   const images = readImages(reader, getOwn(spec, 'containers'))
   const annotations = readAnnotations(reader, getOwn(spec, 'annotations'))
   const namespace = reader.optionalText('spec.namespace', getOwn(spec, 'namespace'))
-  if (reader.hasFaults) throw reader.error()
+  if (reader.hasErrors) throw reader.error()
   return { images, annotations, ...(namespace && { namespace }) }
 }
 
 function readImages(reader: Reader, list: JsonValue | undefined): string[] {
   if (isAbsent(list)) return []
   if (!Array.isArray(list)) {
-    reader.fault('spec.containers', `must be a list, is ${describe(list)}`)
+    reader.addError('spec.containers', `must be a list, is ${describe(list)}`)
     return []
   }
   if (list.length > MAX_REVIEWED_IMAGES) {
@@ -64,7 +64,7 @@ function readImages(reader: Reader, list: JsonValue | undefined): string[] {
     const image = isJsonObject(container) ? getOwn(container, 'image') : undefined
     if (typeof image === 'string' && image !== '') return [image]
     if (!isJsonObject(container)) reader.object(path, container)
-    else reader.fault(`${path}.image`, `must be an image reference, is ${describe(image)}`)
+    else reader.addError(`${path}.image`, `must be an image reference, is ${describe(image)}`)
     return []
   })
 }
@@ -75,7 +75,7 @@ function readAnnotations(reader: Reader, value: JsonValue | undefined): Record<s
   if (isAbsent(value)) return annotations
   for (const [key, text] of Object.entries(reader.object('spec.annotations', value) ?? {})) {
     if (typeof text !== 'string') {
-      reader.fault(`spec.annotations[${quote(key)}]`, `must be a string, is ${describe(text)}`)
+      reader.addError(`spec.annotations[${quote(key)}]`, `must be a string, is ${describe(text)}`)
     } else if (key.includes(REVIEWED_ANNOTATION)) annotations[key] = text
   }
   return annotations

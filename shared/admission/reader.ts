@@ -1,42 +1,42 @@
-import { AdmissionError, type Fault } from '../errors.ts'
+import { AdmissionError, type Diagnostic } from '../errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { MAX_FAULTS, MAX_IDENTIFIER_CHARS, MAX_LISTED_FAULTS } from '../limits/review.ts'
+import { MAX_ERRORS, MAX_IDENTIFIER_CHARS, MAX_LISTED_ERRORS } from '../limits/review.ts'
 
 /** Reads members of the review and remembers everything that is wrong with them. */
 export class Reader {
   /** What is read, for the message. */
   readonly #what: string
-  readonly #faults: Fault[] = []
+  readonly #errors: Diagnostic[] = []
   #count = 0
 
   constructor(what = 'AdmissionReview') {
     this.#what = what
   }
 
-  get hasFaults(): boolean {
+  get hasErrors(): boolean {
     return this.#count > 0
   }
 
-  fault(path: string, message: string): void {
-    if (this.#count++ < MAX_FAULTS) this.#faults.push({ path, message })
+  addError(path: string, message: string): void {
+    if (this.#count++ < MAX_ERRORS) this.#errors.push({ path, message })
   }
 
-  /** `REVIEW_INVALID` with all faults, the first of them in its message. */
+  /** `REVIEW_INVALID` with all errors, the first of them in its message. */
   error(): AdmissionError {
-    const listed = this.#faults
-      .slice(0, MAX_LISTED_FAULTS)
+    const listed = this.#errors
+      .slice(0, MAX_LISTED_ERRORS)
       .map(({ path, message }) => `${path}: ${message}`)
       .join('; ')
-    const rest = this.#count - MAX_LISTED_FAULTS
+    const rest = this.#count - MAX_LISTED_ERRORS
     const more = rest > 0 ? `; and ${rest} more` : ''
     return new AdmissionError('REVIEW_INVALID', `${this.#what} is not valid: ${listed}${more}`, {
-      faults: this.#faults,
+      errors: this.#errors,
     })
   }
 
   object(path: string, value: JsonValue | undefined): JsonObject | undefined {
     if (isJsonObject(value)) return value
-    this.fault(path, `must be an object, is ${describe(value)}`)
+    this.addError(path, `must be an object, is ${describe(value)}`)
     return undefined
   }
 
@@ -46,11 +46,11 @@ export class Reader {
 
   text(path: string, value: JsonValue | undefined): string | undefined {
     if (typeof value !== 'string') {
-      this.fault(path, `must be a string, is ${describe(value)}`)
+      this.addError(path, `must be a string, is ${describe(value)}`)
       return undefined
     }
     if (value.length > MAX_IDENTIFIER_CHARS) {
-      this.fault(path, `has ${value.length} characters, at most ${MAX_IDENTIFIER_CHARS} may be`)
+      this.addError(path, `has ${value.length} characters, at most ${MAX_IDENTIFIER_CHARS} may be`)
       return undefined
     }
     return value
@@ -63,19 +63,19 @@ export class Reader {
   /** A string that is not empty. */
   identifier(path: string, value: JsonValue | undefined): string | undefined {
     const text = this.text(path, value)
-    if (text === '') this.fault(path, 'must not be empty')
+    if (text === '') this.addError(path, 'must not be empty')
     return text === '' ? undefined : text
   }
 
   /** The strings of a list, copied. */
   texts(path: string, value: JsonValue): string[] {
     if (!Array.isArray(value)) {
-      this.fault(path, `must be a list of strings, is ${describe(value)}`)
+      this.addError(path, `must be a list of strings, is ${describe(value)}`)
       return []
     }
     return value.filter((item, index): item is string => {
       if (typeof item === 'string') return true
-      this.fault(`${path}[${index}]`, `must be a string, is ${describe(item)}`)
+      this.addError(`${path}[${index}]`, `must be a string, is ${describe(item)}`)
       return false
     })
   }
@@ -84,7 +84,7 @@ export class Reader {
     if (isAbsent(value)) return
     for (const [key, member] of Object.entries(this.object(path, value) ?? {})) {
       if (typeof member !== 'string') {
-        this.fault(`${path}[${quote(key)}]`, `must be a string, is ${describe(member)}`)
+        this.addError(`${path}[${quote(key)}]`, `must be a string, is ${describe(member)}`)
       }
     }
   }

@@ -1,9 +1,9 @@
 import { wellFormed } from '../bytes.ts'
-import type { AdmissionError, ErrorCode, Fault } from '../errors.ts'
+import type { AdmissionError, Diagnostic, ErrorCode } from '../errors.ts'
 import {
   MAX_AUDIT_VALUE_CHARS,
   MAX_CAUSE_CHARS,
-  MAX_LISTED_FAULTS,
+  MAX_LISTED_ERRORS,
   MAX_MESSAGE_CHARS,
   MAX_WARNING_CHARS,
   MAX_WARNINGS_CHARS,
@@ -57,7 +57,7 @@ export function admitted(parts: AdmitOptions = {}): Decision {
 export interface DenialOptions {
   code?: number
   reason?: string
-  causes?: readonly Fault[]
+  causes?: readonly Diagnostic[]
 }
 
 /** A decision that denies with this message. */
@@ -71,7 +71,7 @@ export function denied(message: string, options: DenialOptions = {}): Decision {
   const causes = options.causes ?? []
   if (causes.length > 0) {
     status.details = {
-      causes: causes.slice(0, MAX_LISTED_FAULTS).map(({ path, message: text }) => ({
+      causes: causes.slice(0, MAX_LISTED_ERRORS).map(({ path, message: text }) => ({
         reason: 'FieldValueInvalid',
         message: text,
         field: path,
@@ -88,10 +88,10 @@ export function denied(message: string, options: DenialOptions = {}): Decision {
   }
 }
 
-/** A decision that denies because of a fault, with the HTTP code and the reason that fit it. */
+/** A decision that denies because of an error, with the HTTP code and the reason that fit it. */
 export function errorDecision(error: AdmissionError): Decision {
   const [code, reason] = statusOf(error)
-  const decision = denied(error.message, { code, reason, causes: error.faults })
+  const decision = denied(error.message, { code, reason, causes: error.errors })
   return { ...decision, record: { error: error.code } }
 }
 
@@ -128,7 +128,7 @@ type Causes = NonNullable<AdmissionStatus['details']>['causes']
 /** As many as fit: with many policies and long messages the causes alone could be larger than an answer may be. */
 function causesOf(causes: Causes): Causes {
   return causes
-    .slice(0, MAX_LISTED_FAULTS)
+    .slice(0, MAX_LISTED_ERRORS)
     .map((cause) => ({ ...cause, message: cut(cause.message, MAX_CAUSE_CHARS) }))
 }
 

@@ -23,12 +23,12 @@ export function parseReview(value: JsonValue): AdmissionRequest {
   if (review !== undefined) {
     readApiVersion(reader, getOwn(review, 'apiVersion'))
     if (getOwn(review, 'kind') !== 'AdmissionReview') {
-      reader.fault('kind', `must be "AdmissionReview", is ${describe(getOwn(review, 'kind'))}`)
+      reader.addError('kind', `must be "AdmissionReview", is ${describe(getOwn(review, 'kind'))}`)
     }
   }
   const request = review && reader.object('request', getOwn(review, 'request'))
   const parsed = request && readRequest(reader, request)
-  if (parsed === undefined || reader.hasFaults) throw reader.error()
+  if (parsed === undefined || reader.hasErrors) throw reader.error()
   return parsed
 }
 
@@ -54,7 +54,7 @@ export function peekUid(head: string): string | undefined {
 
 function readApiVersion(reader: Reader, value: JsonValue | undefined): void {
   if (value === ADMISSION_API_VERSION) return
-  reader.fault(
+  reader.addError(
     'apiVersion',
     value === 'admission.k8s.io/v1beta1'
       ? 'admission.k8s.io/v1beta1 is not supported; list "v1" first in admissionReviewVersions of the webhook'
@@ -129,7 +129,8 @@ function readOptional(
   if (requestResource !== undefined) out.requestResource = requestResource
   const [dryRunPath, dryRun] = at('dryRun')
   if (typeof dryRun === 'boolean') out.dryRun = dryRun
-  else if (!isAbsent(dryRun)) reader.fault(dryRunPath, `must be a boolean, is ${describe(dryRun)}`)
+  else if (!isAbsent(dryRun))
+    reader.addError(dryRunPath, `must be a boolean, is ${describe(dryRun)}`)
   return out
 }
 
@@ -170,7 +171,7 @@ function readOperation(
 ): Operation | undefined {
   // Every member of OPERATIONS is an Operation.
   if (typeof value === 'string' && OPERATIONS.includes(value)) return value as Operation
-  reader.fault(path, `must be one of ${OPERATIONS.join(', ')}, is ${describe(value)}`)
+  reader.addError(path, `must be one of ${OPERATIONS.join(', ')}, is ${describe(value)}`)
   return undefined
 }
 
@@ -186,7 +187,7 @@ function readUserInfo(
     const member = getOwn(object, key)
     if (typeof member === 'string') out[key] = member
     else if (!isAbsent(member)) {
-      reader.fault(`${path}.${key}`, `must be a string, is ${describe(member)}`)
+      reader.addError(`${path}.${key}`, `must be a string, is ${describe(member)}`)
     }
   }
   const groups = getOwn(object, 'groups')
@@ -233,11 +234,12 @@ function checkOperation(
   oldObject: JsonObject | null | undefined,
 ): void {
   if (operation === 'DELETE') {
-    if (object) reader.fault('request.object', 'must be null on DELETE')
+    if (object) reader.addError('request.object', 'must be null on DELETE')
     return
   }
-  if (object === null) reader.fault('request.object', `must be an object on ${operation}, is null`)
+  if (object === null)
+    reader.addError('request.object', `must be an object on ${operation}, is null`)
   if (operation !== 'UPDATE' && oldObject) {
-    reader.fault('request.oldObject', `must be null on ${operation}`)
+    reader.addError('request.oldObject', `must be null on ${operation}`)
   }
 }

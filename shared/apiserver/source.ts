@@ -18,7 +18,7 @@ export interface InputObject {
 }
 
 /** Why an input cannot be used. */
-export interface InputFault {
+export interface InputError {
   message: string
   place?: InputPlace | undefined
 }

@@ -1,6 +1,6 @@
 import type { JsonValue } from '../json.ts'
-import type { HookCall, HookReply } from './answerer.ts'
 import type { InputPlace } from './source.ts'
+import type { HookCall, HookReply } from './webhook-client.ts'
 
 /** The stages of a request in the API server's order. The three mutating ones may run twice. */
 export type TraceStage =

@@ -1,11 +1,11 @@
 import type { GroupVersionResource, Operation, UserInfo } from '../admission/types.ts'
 import type { JsonObject, JsonValue } from '../json.ts'
 import type { LabelSelector } from '../policy/types.ts'
-import type { Answerer } from './answerer.ts'
 import type { AdmissionPlugin, ClusterState, RequestAttributes } from './context.ts'
-import type { InputFault, InputObject } from './source.ts'
+import type { InputError, InputObject } from './source.ts'
 import type { ServerStatus } from './status.ts'
 import type { TraceStage, TraceStep } from './trace.ts'
+import type { WebhookClient } from './webhook-client.ts'
 
 /** The body of an HTTP PATCH. `apply` is server-side apply. */
 export interface RequestPatch {
@@ -60,7 +60,7 @@ export interface ChainObserver {
 
 /** What the chain needs from outside. */
 export interface ChainPorts {
-  answer: Answerer
+  answer: WebhookClient
   /** When the request arrives, in epoch milliseconds. */
   startedAt: number
   /** In [0, 1), for uids and generated names. */
@@ -109,7 +109,7 @@ export interface AdmissionChain {
 /** A chain, or why an API server would not have stored the objects. */
 export type LoadedChain =
   | { ok: true; chain: AdmissionChain }
-  | { ok: false; faults: readonly InputFault[] }
+  | { ok: false; errors: readonly InputError[] }
 
 /** One request and what became of it. A workload is followed by those of its controllers. */
 export interface Simulation {

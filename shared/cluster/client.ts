@@ -17,7 +17,7 @@ import {
   type GuardedFetch,
   type GuardedResponse,
 } from '../registry/fetch.ts'
-import { asClusterFault, refusal, unusable } from './fault.ts'
+import { asClusterError, refusal, unusable } from './errors.ts'
 import { collectionPath, groupPath, labelQuery, objectPath } from './path.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'
@@ -162,7 +162,7 @@ class Session implements ClusterSession {
       }
       response = await fetch(request, this.#context)
     } catch (thrown) {
-      throw asClusterFault(thrown)
+      throw asClusterError(thrown)
     }
     const { status, body: bytes } = response
     if (status !== 200 && status !== 404) throw refusal(path, status)

@@ -11,7 +11,7 @@ import {
 import { MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
 import type { FetchPort, TrustingFetch } from '../ports.ts'
 import { type CallContext, createGuardedFetch, type GuardedRequest } from '../registry/fetch.ts'
-import { asHttpFault } from './fault.ts'
+import { asHttpError } from './errors.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
 
@@ -49,7 +49,7 @@ export function createHttpClient(options: HttpOptions): HttpClient {
       try {
         return await send(call, context, { ...options, origins })
       } catch (thrown) {
-        throw asHttpFault(thrown)
+        throw asHttpError(thrown)
       }
     },
   }

@@ -1,4 +1,4 @@
-import { createIsolate, type EngineOptions } from './isolate.ts'
+import { createInstanceState, type EngineOptions } from './instance.ts'
 import { createMutate } from './mutate.ts'
 import type { Engine } from './types.ts'
 import { createValidate } from './validate.ts'
@@ -8,6 +8,6 @@ import { createValidate } from './validate.ts'
  * `createValidate`, to keep the other out of its bundle.
  */
 export function createEngine(options: EngineOptions): Engine {
-  const isolate = createIsolate(options)
-  return { mutate: createMutate(isolate), validate: createValidate(isolate) }
+  const instance = createInstanceState(options)
+  return { mutate: createMutate(instance), validate: createValidate(instance) }
 }

@@ -6,10 +6,10 @@ import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import { imagesOf } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import { type CallCache, newPass } from './host-calls/call-cache.ts'
 import { uncovered } from './host-calls/call-parts.ts'
 import { describeInconclusive } from './host-calls/inconclusive.ts'
-import type { Inquiry } from './host-calls/inquiry.ts'
-import { type CallLedger, newPass } from './host-calls/ledger.ts'
+import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned, Settled } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
 import { outage } from './messages/outage.ts'
@@ -108,19 +108,23 @@ function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding 
 export async function evaluateAll(
   policies: readonly PreparedPolicy[],
   view: RequestView,
-  { ledger, inquiry, exemptions }: { ledger: CallLedger; inquiry: Inquiry; exemptions: Exemptions },
+  {
+    callCache,
+    resolver,
+    exemptions,
+  }: { callCache: CallCache; resolver: Resolver; exemptions: Exemptions },
 ): Promise<Finding[]> {
   const findings = new Map<PreparedPolicy, Finding>()
   for (let round = 1; ; round++) {
     for (const prepared of policies) {
       if (findings.has(prepared)) continue
-      const found = evaluateOnce(prepared, view, ledger, exemptions.get(prepared))
+      const found = evaluateOnce(prepared, view, callCache, exemptions.get(prepared))
       if (found !== undefined) findings.set(prepared, found)
     }
     if (findings.size === policies.length || round === MAX_SETTLE_ROUNDS) break
     // Loading the code for a rare call does not use up a round.
-    if (await ledger.loadRare()) round--
-    else await inquiry.settle(ledger.takePending(), ledger)
+    if (await callCache.loadRare()) round--
+    else await resolver.settle(callCache.takePending(), callCache)
   }
   return policies.map((prepared) => {
     const found = findings.get(prepared)
@@ -139,19 +143,19 @@ export async function evaluateAll(
 function evaluateOnce(
   prepared: PreparedPolicy,
   view: RequestView,
-  ledger: CallLedger,
+  callCache: CallCache,
   exemption: PartialExemption | undefined,
 ): Finding | undefined {
   const [without, withThem] = [newPass('low'), newPass('high')]
-  const low = evaluate(prepared, view, hostOf(prepared, ledger, without), exemption)
+  const low = evaluate(prepared, view, hostOf(prepared, callCache, without), exemption)
   if (low.status === 'pending') return undefined
-  const certain = () => withExceptions(toFinding(prepared, low, view, ledger), exemption)
+  const certain = () => withExceptions(toFinding(prepared, low, view, callCache), exemption)
   if (without.seen.length === 0 || low.status === 'pass') return certain()
-  const high = evaluate(prepared, view, hostOf(prepared, ledger, withThem), exemption)
+  const high = evaluate(prepared, view, hostOf(prepared, callCache, withThem), exemption)
   if (high.status === 'pending') return undefined
   if (high.status === low.status) return certain()
   const message = `failed to evaluate policy: could not verify ${describeInconclusive([...without.seen, ...withThem.seen])}`
-  const found = failed(prepared, message, view, ledger)
+  const found = failed(prepared, message, view, callCache)
   return {
     ...found,
     images: low.status === 'fail' ? low.images : [],
@@ -175,10 +179,10 @@ function failed(
   prepared: PreparedPolicy,
   message: string,
   view: RequestView,
-  ledger: CallLedger,
+  callCache: CallCache,
 ): Finding {
   const images = imagesOf(prepared, view)
-  const learned = learnedOf(prepared, images.status === 'ok' ? images.all : [], ledger)
+  const learned = learnedOf(prepared, images.status === 'ok' ? images.all : [], callCache)
   const outages = learned.map(({ asked, settled }) => {
     const error = unreadOf(settled)
     return error && message.includes(error.message) ? outage(error, asked.image) : ''
@@ -193,28 +197,28 @@ function unreadOf(settled: Settled): AdmissionError | undefined {
   return 'unread' in settled ? settled.unread : undefined
 }
 
-function hostOf({ policy }: PreparedPolicy, ledger: CallLedger, pass: Pass): Host {
-  return (call) => ledger.answer(policy, call, pass)
+function hostOf({ policy }: PreparedPolicy, callCache: CallCache, pass: Pass): Host {
+  return (call) => callCache.answer(policy, call, pass)
 }
 
 function toFinding(
   prepared: PreparedPolicy,
   result: Exclude<EvaluationResult, { status: 'pending' }>,
   view: RequestView,
-  ledger: CallLedger,
+  callCache: CallCache,
 ): Finding {
-  if (result.status === 'error') return failed(prepared, result.message, view, ledger)
-  const learned = learnedOf(prepared, result.images, ledger)
+  if (result.status === 'error') return failed(prepared, result.message, view, callCache)
+  const learned = learnedOf(prepared, result.images, callCache)
   return { prepared, ...result, learned, reasons: reasonsOf(learned) }
 }
 
 function learnedOf(
   { policy }: PreparedPolicy,
   images: readonly string[],
-  ledger: CallLedger,
+  callCache: CallCache,
 ): Learned[] {
   const learned: Learned[] = []
-  for (const image of images) learned.push(...ledger.learned(policy, image))
+  for (const image of images) learned.push(...callCache.learned(policy, image))
   return learned
 }
 

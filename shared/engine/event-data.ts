@@ -1,6 +1,6 @@
 import { policyKey } from '../policy/types.ts'
 import type { Finding } from './evaluation.ts'
-import type { Inquiry } from './host-calls/inquiry.ts'
+import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned } from './host-calls/settled.ts'
 import type { AppliedCheck, AppliedPolicy } from './types.ts'
 
@@ -8,7 +8,7 @@ import type { AppliedCheck, AppliedPolicy } from './types.ts'
  * The findings of a request as plain data for events. Every member is always set, so that all
  * objects share one shape.
  */
-export function appliedPolicies(findings: readonly Finding[], inquiry: Inquiry): AppliedPolicy[] {
+export function appliedPolicies(findings: readonly Finding[], resolver: Resolver): AppliedPolicy[] {
   return findings.map((finding) => {
     const { policy } = finding.prepared
     return {
@@ -21,14 +21,14 @@ export function appliedPolicies(findings: readonly Finding[], inquiry: Inquiry):
       message: finding.message,
       auditAnnotations: finding.auditAnnotations,
       images: finding.images,
-      checks: (finding.learned ?? []).map((learned) => toCheck(learned, inquiry)),
+      checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),
       reasons: finding.reasons,
       exceptions: finding.exceptions ?? [],
     }
   })
 }
 
-function toCheck({ asked, settled }: Learned, inquiry: Inquiry): AppliedCheck {
+function toCheck({ asked, settled }: Learned, resolver: Resolver): AppliedCheck {
   const { image, attestor, attestation } = asked
   const { status } = settled
   return {
@@ -44,7 +44,7 @@ function toCheck({ asked, settled }: Learned, inquiry: Inquiry): AppliedCheck {
     from:
       status === 'sealed' || status === 'uncovered'
         ? 'sealed'
-        : inquiry.isCached(settled)
+        : resolver.isCached(settled)
           ? 'cached'
           : 'live',
   }

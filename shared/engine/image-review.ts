@@ -7,9 +7,9 @@ import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import { FactSet } from '../seal/facts.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll, type Finding } from './evaluation.ts'
-import type { Inquiry } from './host-calls/inquiry.ts'
-import { CallLedger } from './host-calls/ledger.ts'
-import type { Isolate } from './isolate.ts'
+import { CallCache } from './host-calls/call-cache.ts'
+import type { Resolver } from './host-calls/resolver.ts'
+import type { InstanceState } from './instance.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
@@ -38,13 +38,13 @@ const SCOPES = ['ivpol', 'nivpol'] as const
  * It denies if a policy needs more than a review carries, or if no policy covers Pods. A checked
  * deployment has neither problem; this guards policies from any other source.
  */
-export function createImageReview(isolate: Isolate): DecideImageReview {
+export function createImageReview(instance: InstanceState): DecideImageReview {
   const needs = new KnownNeeds()
   return async (review, uid, call) => {
     try {
-      const undecidable = whyUndecidable(review, isolate.options.policies, call, needs)
+      const undecidable = whyUndecidable(review, instance.options.policies, call, needs)
       return undecidable === undefined
-        ? await decideReview(review, uid, call, isolate, needs)
+        ? await decideReview(review, uid, call, instance, needs)
         : { ...denied(undecidable), record: { error: 'POLICY_UNSUPPORTED' } }
     } catch (thrown) {
       return unvalidated(toAdmissionError(thrown, 'reviewing images'))
@@ -56,21 +56,21 @@ async function decideReview(
   review: ImageReview,
   uid: string,
   call: ImageReviewCall,
-  isolate: Isolate,
+  instance: InstanceState,
   needs: KnownNeeds,
 ): Promise<EngineDecision> {
   const view = viewOf(podRequest(review, uid))
   // Shared by both scopes, so that each tag is resolved once, to one digest.
-  const inquiry = isolate.inquiryFor(call)
+  const resolver = instance.createResolver(call)
   const findings = await Promise.all(
-    SCOPES.map((scope) => findingsOf(view, { ...call, scope, policies: [] }, isolate, inquiry)),
+    SCOPES.map((scope) => findingsOf(view, { ...call, scope, policies: [] }, instance, resolver)),
   )
   const all = findings
     .flat()
     .map((finding) =>
       failClosedOnImages(finding, needs.of(finding.prepared.policy, call.exceptions)),
     )
-  return verdictOn(all, inquiry, 'unused')
+  return verdictOn(all, resolver, 'unused')
 }
 
 /**
@@ -84,22 +84,22 @@ function failClosedOnImages(finding: Finding, { isAskedByImages }: ReviewNeeds):
 }
 
 /**
- * The findings of one scope. Each has its own ledger: tenants write namespaced policies, whose
+ * The findings of one scope. Each has its own call cache: tenants write namespaced policies, whose
  * evidence must not satisfy a cluster-wide one.
  */
 async function findingsOf(
   view: RequestView,
   call: EngineCall,
-  isolate: Isolate,
-  inquiry: Inquiry,
+  instance: InstanceState,
+  resolver: Resolver,
 ): Promise<Finding[]> {
-  const selected = await isolate.select(view.request, call)
-  const applied = await applyPolicies(selected, view, { call, isolate, inquiry })
+  const selected = await instance.select(view.request, call)
+  const applied = await applyPolicies(selected, view, { call, instance, resolver })
   const { policies, exemptions, findings } = applied
-  const ledger = new CallLedger(new FactSet(), { isSealed: () => false })
-  const evaluated = await evaluateAll(policies, view, { ledger, inquiry, exemptions })
-  const found = requireEvidence([...findings, ...evaluated], view, ledger)
-  return withDecidingReasons(found, { view, ledger, exemptions })
+  const callCache = new CallCache(new FactSet(), { isSealed: () => false })
+  const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
+  const found = requireEvidence([...findings, ...evaluated], view, callCache)
+  return withDecidingReasons(found, { view, callCache, exemptions })
 }
 
 /** Why the review cannot be decided; undefined when it can. */

@@ -10,8 +10,8 @@ import type { Fact } from '../seal/types.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
-import type { CallLedger } from './host-calls/ledger.ts'
-import type { EngineRun } from './isolate.ts'
+import type { CallCache } from './host-calls/call-cache.ts'
+import type { EngineRun } from './instance.ts'
 import { withPinningFailures } from './messages/explain.ts'
 import { canCarrySeal } from './on-missing.ts'
 import {
@@ -68,21 +68,21 @@ export async function evaluateAsPinned(
   applied: Pick<Applied, 'policies' | 'exemptions'>,
   view: RequestView,
   run: EngineRun,
-  { seal, ledger }: { seal: IncomingSeal; ledger: CallLedger },
+  { seal, callCache }: { seal: IncomingSeal; callCache: CallCache },
 ): Promise<{ findings: Finding[]; view: RequestView }> {
   const { policies, exemptions } = applied
-  const { inquiry } = run
+  const { resolver } = run
   const keeping = await selectKeepingTags(policies, view, run)
   const pins = planPins({ policies: keeping, exemptions }, view, keeping)
   const sealed = readSealedDigests(seal.facts)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const hasSeal = seal.opened !== undefined && canCarrySeal(view.request)
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
-  const { digests, failures } = await resolvePins([...unsealed, ...elsewhere], inquiry)
+  const { digests, failures } = await resolvePins([...unsealed, ...elsewhere], resolver)
   const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
   const demanding = selectDemandingDigests(policies, keeping)
   const others = policies.filter((each) => !demanding.includes(each))
-  const options = { ledger, inquiry, exemptions }
+  const options = { callCache, resolver, exemptions }
   const findings = [
     ...withPinningFailures(await evaluateAll(others, pinnedView, options), failures),
     ...(await evaluateAll(demanding, view, options)),

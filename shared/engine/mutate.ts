@@ -1,7 +1,7 @@
 import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
-import { type AdmissionError, publicFault, toAdmissionError } from '../errors.ts'
+import { type AdmissionError, toAdmissionError, toPublicError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
 import { decide } from '../policy/decide.ts'
 import { type RequestView, viewOf } from '../policy/request-view.ts'
@@ -19,8 +19,8 @@ import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import { warnOfMovedTags } from './existing/moved-tags.ts'
 import { addsNoImage, keepDigests, restoreDigests } from './existing/unchanged.ts'
-import { CallLedger } from './host-calls/ledger.ts'
-import type { EngineRun, Isolate } from './isolate.ts'
+import { CallCache } from './host-calls/call-cache.ts'
+import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
@@ -47,11 +47,11 @@ import type { Engine, EngineDecision } from './types.ts'
  * Kyverno denies in this phase when a digest cannot be resolved. Here its message goes into the
  * outcomes annotation, and validate denies with it.
  */
-export function createMutate(isolate: Isolate): Engine['mutate'] {
+export function createMutate(instance: InstanceState): Engine['mutate'] {
   return async (request, call) => {
     try {
       return request.object !== null && isPatchable(request)
-        ? await mutate(viewOf(request), { call, isolate, inquiry: isolate.inquiryFor(call) })
+        ? await mutate(viewOf(request), { call, instance, resolver: instance.createResolver(call) })
         : admitted()
     } catch (thrown) {
       return unmutated(request, toAdmissionError(thrown, 'mutating'))
@@ -72,7 +72,7 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
     ...decision,
     patch: [...restored, ...decision.patch],
     warnings: [...warnings, ...decision.warnings],
-    record: { ...decision.record, kept: kept.length, calls: run.inquiry.calls },
+    record: { ...decision.record, kept: kept.length, calls: run.resolver.calls },
   }
 }
 
@@ -89,7 +89,7 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
 
 /** Undefined if every policy that matches leaves the object to the judgement of its Pods. */
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied | undefined> {
-  const matching = await run.isolate.select(view.request, run.call)
+  const matching = await run.instance.select(view.request, run.call)
   const selected = await policiesToPin(matching, view, run)
   if (selected.length === 0 && matching.length > 0) return undefined
   return applyPolicies(selected, view, run)
@@ -98,10 +98,10 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied
 /** Opens the seal that an earlier webhook of this request, or an earlier request, has left. */
 async function openEarlierSeal(
   request: AdmissionRequest,
-  { call, isolate: { options }, inquiry }: EngineRun,
+  { call, instance: { options }, resolver }: EngineRun,
 ): Promise<IncomingSeal> {
   const seal = await withEarlierWebhooks(await openIncomingSeal(request, call, options), request)
-  inquiry.noteSilence(seal.opened)
+  resolver.noteUnresponsive(seal.opened)
   return dropIfAging(seal, options.now(), options.outcomes.lifetimeMs)
 }
 
@@ -118,45 +118,45 @@ async function pinTags(
   run: EngineRun,
 ): Promise<Pinned> {
   const pins = planPins(matched, view, await selectKeepingTags(matched.policies, view, run))
-  const pinning = await resolvePins(pins, run.inquiry)
+  const pinning = await resolvePins(pins, run.resolver)
   const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
   return { pins, view: patchView(view, patches), ...pinning }
 }
 
 interface Evaluation {
   findings: readonly Finding[]
-  ledger: CallLedger
+  callCache: CallCache
 }
 
 async function evaluatePolicies(
   { policies, exemptions, findings: settled }: Applied,
   { view, failures }: Pinned,
   incoming: IncomingSeal,
-  { isolate, inquiry }: EngineRun,
+  { instance, resolver }: EngineRun,
 ): Promise<Evaluation> {
-  const ledger = new CallLedger(incoming.facts, { isSealed: () => false })
-  const evaluated = await evaluateAll(policies, view, { ledger, inquiry, exemptions })
-  const found = requireEvidence([...settled, ...evaluated], view, ledger)
+  const callCache = new CallCache(incoming.facts, { isSealed: () => false })
+  const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
+  const found = requireEvidence([...settled, ...evaluated], view, callCache)
   const explained = withPinningFailures(
-    withDecidingReasons(found, { view, ledger, exemptions }),
+    withDecidingReasons(found, { view, callCache, exemptions }),
     failures,
   )
-  return { findings: withFirstOutageMessage(incoming, explained, isolate.options), ledger }
+  return { findings: withFirstOutageMessage(incoming, explained, instance.options), callCache }
 }
 
 function sealFacts(
-  { findings, ledger }: Evaluation,
+  { findings, callCache }: Evaluation,
   { view, pins, digests }: Pinned,
   incoming: IncomingSeal,
-  { call, isolate, inquiry: { silent } }: EngineRun,
+  { call, instance, resolver: { silent } }: EngineRun,
 ): Promise<Sealed> {
   const tags = toTagFacts(pins, digests)
   return sealFindings(findings, view.request, call, {
-    ledger,
+    callCache,
     incoming,
     silent,
     tags,
-    ...isolate.options,
+    ...instance.options,
   })
 }
 
@@ -169,7 +169,7 @@ interface Results {
 
 function respond(
   { pinned, findings, sealed, incoming }: Results,
-  { isolate, inquiry }: EngineRun,
+  { instance, resolver }: EngineRun,
 ): EngineDecision {
   const written = writePins(pinned.pins, pinned.digests)
   const decision = admitted({
@@ -180,15 +180,15 @@ function respond(
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,
       // Under `deny` validate verifies nothing itself, so only this phase knows the reasons.
-      ...(isolate.options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
+      ...(instance.options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
     ],
-    record: Object.assign(toRecord(findings, { inquiry, seal: incoming.use }), {
+    record: Object.assign(toRecord(findings, { resolver, seal: incoming.use }), {
       pinned: written.length,
       sealed:
-        sealed.fault === undefined ? sealed.annotations.seal !== undefined : sealed.fault.message,
+        sealed.error === undefined ? sealed.annotations.seal !== undefined : sealed.error.message,
     }),
   })
-  return { applied: () => appliedPolicies(findings, inquiry), ...decision }
+  return { applied: () => appliedPolicies(findings, resolver), ...decision }
 }
 
 /**
@@ -214,11 +214,11 @@ function annotationsOn(
   return (request.subResource ?? '') === '' ? annotationPatch(request.object, values) : []
 }
 
-/** After a fault nothing was proved, so incoming outcomes and seal are removed. */
+/** After an error nothing was proved, so incoming outcomes and seal are removed. */
 function unmutated(request: AdmissionRequest, error: AdmissionError): Decision {
   return admitted({
     patch: annotationsOn(request, {}),
-    warnings: [`images were not pinned: ${publicFault(error).message}`],
+    warnings: [`images were not pinned: ${toPublicError(error).message}`],
     record: { error: error.code, message: error.message },
   })
 }

@@ -11,8 +11,8 @@ import { findTags, isNewAt } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { Applied } from './evaluation.ts'
 import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled.ts'
-import type { Inquiry } from './host-calls/inquiry.ts'
-import type { EngineRun } from './isolate.ts'
+import type { Resolver } from './host-calls/resolver.ts'
+import type { EngineRun } from './instance.ts'
 import { unpinnedText } from './messages/outage.ts'
 
 /** A tag that a policy judges with its digest. */
@@ -98,14 +98,14 @@ export function groupByTag(pins: readonly Pin[]): Map<string, CompiledPolicy[]> 
 }
 
 /** Resolves each tag that a policy with `mutateDigest` pins to its current digest. */
-export async function resolvePins(pins: readonly Pin[], inquiry: Inquiry): Promise<Pinning> {
+export async function resolvePins(pins: readonly Pin[], resolver: Resolver): Promise<Pinning> {
   const wanted = groupByTag(pins)
   const digests = new Map<string, string>()
   const failures = new Map<string, Failure>()
   await Promise.all(
     [...wanted].map(async ([image, by]) => {
       try {
-        digests.set(image, await digestOf(image, by, inquiry))
+        digests.set(image, await digestOf(image, by, resolver))
       } catch (thrown) {
         failures.set(image, { image, error: toAdmissionError(thrown, 'resolving') })
       }
@@ -141,18 +141,18 @@ function byPolicy(
 export async function digestOf(
   image: string,
   policies: readonly CompiledPolicy[],
-  inquiry: Inquiry,
+  resolver: Resolver,
 ): Promise<string> {
   const logins = new Map(policies.map((policy) => [JSON.stringify(policy.credentials), policy]))
-  const faults: unknown[] = []
+  const errors: unknown[] = []
   for (const policy of logins.values()) {
     try {
-      return (await inquiry.resolve(image, policy, 'pin')).descriptor.digest
+      return (await resolver.resolve(image, policy, 'pin')).descriptor.digest
     } catch (thrown) {
-      faults.push(thrown)
+      errors.push(thrown)
     }
   }
-  throw faults[0]
+  throw errors[0]
 }
 
 /** Makes the patches that write digests into the object. */

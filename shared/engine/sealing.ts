@@ -1,10 +1,10 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { pinnedDigest } from '../image/pin.ts'
-import { MAX_SILENT_TARGETS } from '../limits/registry.ts'
+import { MAX_UNRESPONSIVE_TARGETS } from '../limits/registry.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
 import { type CompiledPolicy, policyKey } from '../policy/types.ts'
-import type { SilentTarget } from '../registry/silence.ts'
+import type { UnresponsiveTarget } from '../registry/circuit-breaker.ts'
 import type { OutcomeAnnotations } from '../seal/annotation.ts'
 import { sealContext } from '../seal/context.ts'
 import { FactSet } from '../seal/facts.ts'
@@ -13,17 +13,17 @@ import { formatOutcomes, recordHash } from '../seal/record.ts'
 import { sealOutcomes } from '../seal/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../seal/types.ts'
 import type { Finding } from './evaluation.ts'
-import type { CallLedger } from './host-calls/ledger.ts'
+import type { CallCache } from './host-calls/call-cache.ts'
 import type { Asked, Settled } from './host-calls/settled.ts'
-import type { EngineOptions } from './isolate.ts'
+import type { EngineOptions } from './instance.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
 import { recordKey, ruleOf } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
 
 export interface SealingOptions {
-  ledger: CallLedger
+  callCache: CallCache
   /** Repositories and registries that did not answer this request. */
-  silent: readonly SilentTarget[]
+  silent: readonly UnresponsiveTarget[]
   /** The digests of tags that were resolved and left as written. */
   tags: readonly Fact[]
   /** The incoming seal, which is reused if it proves the same. */
@@ -34,10 +34,10 @@ export interface SealingOptions {
   now: () => number
 }
 
-/** The annotations that mutate writes, and the fault if sealing failed. */
+/** The annotations that mutate writes, and the error if sealing failed. */
 export interface Sealed {
   annotations: OutcomeAnnotations
-  fault?: AdmissionError
+  error?: AdmissionError
 }
 
 /**
@@ -76,7 +76,7 @@ export async function sealFindings(
   try {
     const beside = {
       ...(outcomes !== undefined && { record: await recordHash(outcomes) }),
-      silent: options.silent.slice(0, MAX_SILENT_TARGETS),
+      silent: options.silent.slice(0, MAX_UNRESPONSIVE_TARGETS),
     }
     const proven = provenBy(evaluated, options, others)
     const key = () => keyRing.current(options.now(), call.signal)
@@ -87,15 +87,15 @@ export async function sealFindings(
     })
     return { annotations: seal === undefined ? { outcomes } : { outcomes, seal } }
   } catch (thrown) {
-    const fault = toAdmissionError(thrown, 'sealing outcomes')
-    if (fault.code === 'SEAL_KEY_UNAVAILABLE' && options.outcomes.onMissing === 'deny') {
+    const error = toAdmissionError(thrown, 'sealing outcomes')
+    if (error.code === 'SEAL_KEY_UNAVAILABLE' && options.outcomes.onMissing === 'deny') {
       for (const each of evaluated)
         records.set(
           recordKey(each.prepared.policy, options.policies),
           record({ ...each, status: 'error', message: NO_SEALING_KEY }),
         )
     }
-    return { annotations: { outcomes: formatOutcomes(records) }, fault }
+    return { annotations: { outcomes: formatOutcomes(records) }, error }
   }
 }
 
@@ -157,7 +157,7 @@ interface Proven {
  */
 function provenBy(
   findings: readonly Finding[],
-  { ledger, tags }: SealingOptions,
+  { callCache, tags }: SealingOptions,
   others: Outcomes,
 ): Proven {
   const facts = FactSet.of(others)
@@ -168,7 +168,7 @@ function provenBy(
     if (status !== 'error') facts.addPolicy(policyKey(policy), policy.hash)
     for (const image of exempted.keys()) {
       const digest = pinnedDigest(image)
-      const known = ledger.rare?.tag({ policy, image })
+      const known = callCache.rare?.tag({ policy, image })
       if (digest === undefined || known === undefined) continue
       isBorrowed ||= known === 'sealed'
       const about = { policy: policyKey(policy), policyHash: policy.hash, image, digest }
@@ -177,7 +177,7 @@ function provenBy(
     for (const image of images) {
       const digest = pinnedDigest(image)
       if (digest === undefined) continue
-      for (const { asked, settled } of ledger.learned(policy, image)) {
+      for (const { asked, settled } of callCache.learned(policy, image)) {
         const fact = factOf(asked, digest, settled)
         if (fact === undefined) continue
         isBorrowed ||= settled.status === 'sealed'

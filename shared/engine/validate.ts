@@ -10,8 +10,8 @@ import { bringsImages } from '../policy/update/new-images.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
-import { CallLedger } from './host-calls/ledger.ts'
-import type { EngineRun, Isolate } from './isolate.ts'
+import { CallCache } from './host-calls/call-cache.ts'
+import type { EngineRun, InstanceState } from './instance.ts'
 import {
   canBeSealed,
   canCarrySeal,
@@ -28,12 +28,16 @@ const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 
 /**
  * The validate phase: evaluates the policies on the final object, with facts from the seal and live
- * for the rest, and decides. It never throws for anything a request can cause; any fault denies.
+ * for the rest, and decides. It never throws for anything a request can cause; any error denies.
  */
-export function createValidate(isolate: Isolate): Engine['validate'] {
+export function createValidate(instance: InstanceState): Engine['validate'] {
   return async (request, call) => {
     try {
-      return await validate(viewOf(request), { call, isolate, inquiry: isolate.inquiryFor(call) })
+      return await validate(viewOf(request), {
+        call,
+        instance,
+        resolver: instance.createResolver(call),
+      })
     } catch (thrown) {
       return unvalidated(toAdmissionError(thrown, 'validating'))
     }
@@ -48,7 +52,7 @@ async function validate(view: RequestView, run: EngineRun): Promise<EngineDecisi
   const evaluation = await evaluatePolicies(matched, view, seal, run)
   const explained = await explainFailures(evaluation, view, seal, run)
   const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
-  const decision = verdictOn(findings, run.inquiry, seal.use)
+  const decision = verdictOn(findings, run.resolver, seal.use)
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
@@ -65,25 +69,25 @@ interface Matched extends Applied {
 }
 
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched> {
-  const { call, isolate } = run
-  const selected = await isolate.select(view.request, call)
+  const { call, instance } = run
+  const selected = await instance.select(view.request, call)
   const isNew = await bringsImages(selected, view)
   const concerned = await policiesToJudge(selected, view, isNew, run)
   const { policies, exemptions, findings } = await applyPolicies(concerned, view, run)
   const skipped = selected.filter((each) => !concerned.includes(each))
   const needsSeal =
-    isolate.options.outcomes.onMissing === 'deny' && isNew && canCarrySeal(view.request)
+    instance.options.outcomes.onMissing === 'deny' && isNew && canCarrySeal(view.request)
   return { policies, exemptions, findings, skipped, isNew, needsSeal }
 }
 
 async function openSeal(
   { policies }: Matched,
   { request }: RequestView,
-  { call, isolate, inquiry }: EngineRun,
+  { call, instance, resolver }: EngineRun,
 ): Promise<IncomingSeal> {
   if (policies.length === 0) return emptySeal('unused')
-  const seal = await openIncomingSeal(request, call, isolate.options)
-  inquiry.noteSilence(seal.opened)
+  const seal = await openIncomingSeal(request, call, instance.options)
+  resolver.noteUnresponsive(seal.opened)
   return seal
 }
 
@@ -91,7 +95,7 @@ interface Evaluation {
   findings: readonly Finding[]
   /** What was evaluated: the request, with the digests of tags that mutate left as written. */
   view: RequestView
-  ledger: CallLedger
+  callCache: CallCache
   exemptions: Applied['exemptions']
 }
 
@@ -101,26 +105,26 @@ async function evaluatePolicies(
   seal: IncomingSeal,
   run: EngineRun,
 ): Promise<Evaluation> {
-  const { call, inquiry } = run
-  const ledger = new CallLedger(seal.facts, {
+  const { call, resolver } = run
+  const callCache = new CallCache(seal.facts, {
     isSealed: (image) => needsSeal && canBeSealed(image, sent),
   })
   const mayKeepTags = call.pin !== undefined && isNew && isPatchable(sent.request)
   const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) => {
     if (mayKeepTags)
-      return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, ledger })
-    const options = { ledger, inquiry, exemptions: some.exemptions }
+      return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, callCache })
+    const options = { callCache, resolver, exemptions: some.exemptions }
     return { findings: await evaluateAll(some.policies, sent, options), view: sent }
   }
   const missing = needsSeal ? failUnevaluated(policies, seal.facts) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const { findings, view } = await evaluate({ policies: covered, exemptions })
-  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, ledger))) {
+  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, callCache))) {
     // Policies that do not judge this request may still supply evidence that others require.
     await evaluate(await applyPolicies(skipped, sent, run))
   }
-  const all = requireEvidence([...settled, ...missing, ...findings], view, ledger)
-  return { findings: all, view, ledger, exemptions }
+  const all = requireEvidence([...settled, ...missing, ...findings], view, callCache)
+  return { findings: all, view, callCache, exemptions }
 }
 
 async function explainFailures(
@@ -140,12 +144,12 @@ async function explainFailures(
 
 /** An update without a new image is not denied for what the old object failed too. */
 async function excuseOldFailures(
-  { findings, view, ledger }: Evaluation,
-  { call, isolate, inquiry }: EngineRun,
+  { findings, view, callCache }: Evaluation,
+  { call, instance, resolver }: EngineRun,
 ): Promise<readonly Finding[]> {
   if (findings.every(isPass)) return findings
   const { markPreexisting } = await import('./existing/preexisting.ts')
-  const options = { ledger, inquiry, now: isolate.options.now, enabled: call.exceptions }
+  const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
   return markPreexisting(findings, view, options)
 }
 

@@ -1,19 +1,19 @@
 import { errorDecision } from '../admission/response.ts'
 import type { Decision } from '../admission/types.ts'
 import type { AdmissionError } from '../errors.ts'
-import { publicFault } from '../errors.ts'
+import { toPublicError } from '../errors.ts'
 import { decide } from '../policy/decide.ts'
 import type { SealUse } from '../seal/incoming.ts'
 import type { Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
-import type { Inquiry } from './host-calls/inquiry.ts'
+import type { Resolver } from './host-calls/resolver.ts'
 import { toRecord, toResults, warningsOf } from './messages/reporting.ts'
 import type { EngineDecision } from './types.ts'
 
 /** The decision that follows from the findings. `seal` goes into the log line. */
 export function verdictOn(
   findings: readonly Finding[],
-  inquiry: Inquiry,
+  resolver: Resolver,
   seal: SealUse,
 ): EngineDecision {
   const ruling = decide(toResults(findings))
@@ -21,13 +21,13 @@ export function verdictOn(
     patch: [],
     ...ruling,
     warnings: [...ruling.warnings, ...warningsOf(findings)],
-    record: toRecord(findings, { inquiry, seal }),
-    applied: () => appliedPolicies(findings, inquiry),
+    record: toRecord(findings, { resolver, seal }),
+    applied: () => appliedPolicies(findings, resolver),
   }
 }
 
-/** The denial after a fault. The text of an internal one goes to the log only. */
+/** The denial after an error. The text of an internal one goes to the log only. */
 export function unvalidated(error: AdmissionError): Decision {
   const { code, message } = error
-  return { ...errorDecision(publicFault(error)), record: { error: code, message } }
+  return { ...errorDecision(toPublicError(error)), record: { error: code, message } }
 }

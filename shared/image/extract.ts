@@ -1,7 +1,7 @@
 import type { AdmissionRequest, GroupVersionKind } from '../admission/types.ts'
-import { AdmissionError, type Fault } from '../errors.ts'
+import { AdmissionError, type Diagnostic } from '../errors.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { MAX_FAULTS, MAX_IMAGES, MAX_LISTED_FAULTS } from '../limits/review.ts'
+import { MAX_ERRORS, MAX_IMAGES, MAX_LISTED_ERRORS } from '../limits/review.ts'
 import type { ExtractedImage } from './types.ts'
 
 /** The lists of a Pod spec that hold images, by the name of their extractor. */
@@ -75,16 +75,16 @@ export function extractImages(request: AdmissionRequest): Extraction {
   const object = reviewedObject(request)
   if (path === undefined) return isImagelessSubresource(request) ? EMPTY : NOTHING
   if (object === undefined) return NOTHING
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   const images: ExtractedImage[] = []
   const map: Record<string, string[]> = {}
-  const podSpec = descend(object, path, faults)
+  const podSpec = descend(object, path, errors)
   for (const extractor of LISTS) {
-    const found = podSpec === undefined ? [] : readList(podSpec, path, extractor, faults)
+    const found = podSpec === undefined ? [] : readList(podSpec, path, extractor, errors)
     map[extractor] = found.map(({ image }) => image)
     images.push(...found)
   }
-  if (faults.length > 0) throw invalid(faults)
+  if (errors.length > 0) throw invalid(errors)
   if (images.length > MAX_IMAGES) {
     const message = `the object has ${images.length} images, at most ${MAX_IMAGES} may be`
     throw new AdmissionError('IMAGE_LIST_INVALID', message)
@@ -146,13 +146,13 @@ function reviewedObject({
 function descend(
   object: JsonObject,
   path: readonly string[],
-  faults: Fault[],
+  errors: Diagnostic[],
 ): JsonObject | undefined {
   let at = object
   for (const [depth, key] of path.entries()) {
     const next = getOwn(at, key)
     if (!isJsonObject(next)) {
-      faults.push(fault(pointer(path.slice(0, depth + 1)), 'an object', next))
+      errors.push(fault(pointer(path.slice(0, depth + 1)), 'an object', next))
       return undefined
     }
     at = next
@@ -164,21 +164,21 @@ function readList(
   podSpec: JsonObject,
   path: readonly string[],
   extractor: (typeof LISTS)[number],
-  faults: Fault[],
+  errors: Diagnostic[],
 ): ExtractedImage[] {
   const list = getOwn(podSpec, extractor)
   if (list === undefined && extractor !== 'containers') return []
   const listPointer = `${pointer(path)}/${extractor}`
   if (!Array.isArray(list)) {
-    faults.push(fault(listPointer, 'a list', list))
+    errors.push(fault(listPointer, 'a list', list))
     return []
   }
   const out: ExtractedImage[] = []
   for (const [index, container] of list.entries()) {
-    if (faults.length >= MAX_FAULTS) break
+    if (errors.length >= MAX_ERRORS) break
     const place = `${listPointer}/${index}`
     if (!isJsonObject(container)) {
-      faults.push(fault(place, 'an object', container))
+      errors.push(fault(place, 'an object', container))
       continue
     }
     const image = getOwn(container, 'image')
@@ -191,7 +191,7 @@ function readList(
         pointer: imagePlace,
         image,
       })
-    } else faults.push(fault(imagePlace, 'an image reference', image))
+    } else errors.push(fault(imagePlace, 'an image reference', image))
   }
   return out
 }
@@ -201,7 +201,7 @@ function pointer(path: readonly string[]): string {
   return `/${path.join('/')}`
 }
 
-function fault(path: string, expected: string, found: JsonValue | undefined): Fault {
+function fault(path: string, expected: string, found: JsonValue | undefined): Diagnostic {
   return { path, message: `must be ${expected}, is ${describe(found)}` }
 }
 
@@ -215,9 +215,9 @@ function describe(value: JsonValue | undefined): string {
     : `a ${typeof value === 'object' ? 'number' : typeof value}`
 }
 
-function invalid(faults: readonly Fault[]): AdmissionError {
-  const listed = faults.slice(0, MAX_LISTED_FAULTS).map(({ path, message }) => `${path} ${message}`)
-  const rest = faults.length - listed.length
+function invalid(errors: readonly Diagnostic[]): AdmissionError {
+  const listed = errors.slice(0, MAX_LISTED_ERRORS).map(({ path, message }) => `${path} ${message}`)
+  const rest = errors.length - listed.length
   const message = `images cannot be read: ${listed.join('; ')}${rest > 0 ? `; and ${rest} more` : ''}`
-  return new AdmissionError('IMAGE_LIST_INVALID', message, { faults })
+  return new AdmissionError('IMAGE_LIST_INVALID', message, { errors })
 }

@@ -1,8 +1,8 @@
 /** Fields named by one finding. Enough for every container of a large Pod; nobody reads more. */
-export const MAX_FAULTY_FIELDS = 50
+export const MAX_FAILING_FIELDS = 50
 
-/** Faults after which a loop is not followed further. One field often has several. */
-export const MAX_LOOP_FAULTS = 1000
+/** Errors after which a loop is not followed further. One field often has several. */
+export const MAX_LOOP_ERRORS = 1000
 
 /**
  * CEL cost units, and as many steps of its own, to explain one finding. The explanation goes on
@@ -13,7 +13,7 @@ export const MAX_BLAME_COST = 200_000
 /** Fixes per kind whose stored value is remembered. A policy library has a few dozen. */
 export const MAX_REMEMBERED_FIXES = 1000
 
-/** Faults among alternatives that are still searched for guards, which compares them in pairs. */
+/** Errors among alternatives that are still searched for guards, which compares them in pairs. */
 export const MAX_WEIGHED_DEMANDS = 64
 
 /** Explanations remembered per validation. Most manifests fail alike. */

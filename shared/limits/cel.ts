@@ -46,7 +46,7 @@ export const CEL_MAX_LINE_BYTES = 16 * MIB
 /** `countersign cel`: what `gzip.decompress` may give, bytes. */
 export const CEL_MAX_UNPACKED_BYTES = 8 * MIB
 
-/** Passes of one program until its host calls settle: deeper chains of dependent calls are a policy fault. */
+/** Passes of one program until its host calls settle: deeper chains of dependent calls are a policy error. */
 export const MAX_SETTLE_ROUNDS = 10
 
 /** Host calls the policies of one request may ask for together: images × attestors of an ordinary large object, doubled. */

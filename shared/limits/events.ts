@@ -31,7 +31,7 @@ export const REPORT_MAX_BATCH_BYTES = 64 * MIB
 export const REPORT_MAX_NESTING = 24
 
 /** `countersign report`: unreadable places that are named; the others are counted. */
-export const REPORT_NAMED_FAULTS = 5
+export const REPORT_NAMED_ERRORS = 5
 
 /** `countersign report`: reviews by which a decision line and its events may be apart in a log. A function writes them together, so only other instances get between them. */
 export const REPORT_PAIRING_REVIEWS = 1000

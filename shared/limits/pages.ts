@@ -6,7 +6,7 @@ export const MAX_SHOWN_CHARS = 4000
 /** Lines of one diff on a page: a large Pod has a few hundred. */
 export const MAX_SHOWN_LINES = 2000
 
-/** Changes, expressions, warnings or faults in one list on a page: nobody reads more. */
+/** Changes, expressions, warnings or errors in one list on a page: nobody reads more. */
 export const MAX_SHOWN_ITEMS = 200
 
 /** Everything in the playground as JSON, bytes: a short link could otherwise inflate to gigabytes. */

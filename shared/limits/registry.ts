@@ -47,7 +47,7 @@ export const MAX_PAYLOAD_BYTES = MIB
 
 /**
  * Read past the stated size of a blob, bytes: enough to hash a signature whose size is misstated,
- * and to see that it is the publisher's fault.
+ * and to see that it is the publisher's error.
  */
 export const MAX_BLOB_EXCESS_BYTES = 64 * KIB
 
@@ -79,13 +79,13 @@ export const DETOUR_TIMEOUT_MS = 1000
  * A repository is marked silent after this long without an answer, milliseconds: registries answer in
  * tenths of a second, and a deadline may end a call early.
  */
-export const SILENT_AFTER_MS = 1000
+export const UNRESPONSIVE_AFTER_MS = 1000
 
 /**
  * How long calls to what is silent fail at once, milliseconds: the webhooks of one request follow
  * each other faster than that.
  */
-export const SILENCE_MS = 5000
+export const BREAKER_OPEN_MS = 5000
 
 /**
  * Wait for the ping that tells a hanging repository from a registry that is down, milliseconds: a
@@ -97,7 +97,7 @@ export const PING_TIMEOUT_MS = 2000
 export const MAX_SERVICE_NAME_CHARS = 300
 
 /** Silent repositories and registries that one seal names: more than a review has time to wait for. */
-export const MAX_SILENT_TARGETS = 20
+export const MAX_UNRESPONSIVE_TARGETS = 20
 
 /** Tries of one registry or KMS call, the first included; only throttling and 5xx are tried again. */
 export const MAX_TRIES = 2

@@ -81,11 +81,11 @@ export const MIN_DEADLINE_MS = 150
 /** uid, names, group, version, kind or resource of a review, characters: Kubernetes itself stops at 253. */
 export const MAX_IDENTIFIER_CHARS = 1024
 
-/** Faults of one review that are kept: a hostile body could have a million. */
-export const MAX_FAULTS = 1000
+/** Errors of one review that are kept: a hostile body could have a million. */
+export const MAX_ERRORS = 1000
 
-/** Faults of one document that are spelled out in a message; the rest are counted. */
-export const MAX_LISTED_FAULTS = 20
+/** Errors of one document that are spelled out in a message; the rest are counted. */
+export const MAX_LISTED_ERRORS = 20
 
 /** A warning where not all fit, characters: the API server cuts longer ones once 4,096 are used. */
 export const MAX_WARNING_CHARS = 256

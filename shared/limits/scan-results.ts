@@ -1,7 +1,7 @@
 /** Findings and objects in one report, which take up to about 150 MB. Further ones are only counted. */
 export const MAX_LISTED_RESULTS = 250_000
 
-/** Faults, and notices of one type, in one report. Nobody reads more; the rest is counted. */
+/** Errors, and notices of one type, in one report. Nobody reads more; the rest is counted. */
 export const MAX_LISTED_REMARKS = 5000
 
 /** Kinds of request whose matching policies are remembered. A repository has a few per namespace. */

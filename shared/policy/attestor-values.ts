@@ -45,11 +45,11 @@ function evaluate({ name, texts }: PlannedAttestor, activation: Activation, fram
     const outcome = program.evaluateFor(frame, activation)
     pending ||= outcome.pending
     const value = outcome.kind === 'value' ? outcome.value : undefined
-    const fault = outcome.kind === 'error' ? outcome.message : faultOf(value)
-    if (typeof value === 'string' && fault === undefined) found.push(value)
+    const error = outcome.kind === 'error' ? outcome.message : errorOf(value)
+    if (typeof value === 'string' && error === undefined) found.push(value)
     else {
       errors.push(
-        new CelError(`failed to convert ${gives} in compiled attestor: ${name}, error: ${fault}`),
+        new CelError(`failed to convert ${gives} in compiled attestor: ${name}, error: ${error}`),
       )
     }
   }
@@ -60,7 +60,7 @@ function evaluate({ name, texts }: PlannedAttestor, activation: Activation, fram
  * An empty string is refused: it would read as an absent certificate or chain, and accept more
  * signatures than intended.
  */
-function faultOf(value: unknown): string | undefined {
+function errorOf(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'the value is not a string'
   if (value === '') return 'the value is empty'
   if (value.length <= MAX_ATTESTOR_TEXT_CHARS) return undefined

@@ -1,5 +1,5 @@
 import type { AdmissionStatus } from '../admission/types.ts'
-import { MAX_CAUSE_CHARS, MAX_LISTED_FAULTS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
+import { MAX_CAUSE_CHARS, MAX_LISTED_ERRORS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
 import type { OutcomeStatus } from '../seal/types.ts'
 import type { ValidationAction } from './types.ts'
 
@@ -48,7 +48,7 @@ export function denialStatus(denials: readonly PolicyResult[]): AdmissionStatus 
     reason: 'Forbidden',
     message: truncate(denials.map(sentence).join('; '), MAX_MESSAGE_CHARS),
     details: {
-      causes: denials.slice(0, MAX_LISTED_FAULTS).flatMap(causesOf).slice(0, MAX_LISTED_FAULTS),
+      causes: denials.slice(0, MAX_LISTED_ERRORS).flatMap(causesOf).slice(0, MAX_LISTED_ERRORS),
     },
   }
 }

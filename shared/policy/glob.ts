@@ -2,7 +2,7 @@ import { AdmissionError } from '../errors.ts'
 import { MAX_GLOB_CHARS } from '../limits/documents.ts'
 import { type Glob, plainGlob } from './plain-glob.ts'
 
-/** A compiled glob. Throws `POLICY_INVALID` with the place of the fault when the pattern is not one. */
+/** A compiled glob. Throws `POLICY_INVALID` with the place of the error when the pattern is not one. */
 export function compileGlob(pattern: string): Glob {
   if (pattern === '') throw fault(pattern, 'the pattern is empty')
   if (pattern.length > MAX_GLOB_CHARS) {

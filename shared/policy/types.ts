@@ -165,12 +165,12 @@ export function compareTexts(a: string, b: string): number {
 /** The result of loading policy documents. */
 export interface LoadedPolicies {
   policies: readonly CompiledPolicy[]
-  faults: readonly PolicyFault[]
-  warnings: readonly PolicyFault[]
+  errors: readonly PolicyError[]
+  warnings: readonly PolicyError[]
 }
 
 /** One thing wrong with (or notable about) a document. */
-export interface PolicyFault {
+export interface PolicyError {
   /** `POLICY_NOTE` is advice, and occurs in warnings only. */
   code:
     | 'POLICY_NOTE'

@@ -103,14 +103,14 @@ function parseHost(host: string, scheme: Scheme): URL | undefined {
 
 function endpointsOf(hosts: readonly string[], scheme: Scheme, option: string): Set<string> {
   const parsed = hosts.map((host) => parseHost(host, scheme))
-  const faults = hosts.flatMap((host, at) =>
+  const errors = hosts.flatMap((host, at) =>
     parsed[at] === undefined
       ? [{ path: `${option}[${at}]`, message: `${JSON.stringify(host)} is not host or host:port` }]
       : [],
   )
-  if (faults.length > 0) {
-    throw new AdmissionError('CONFIG_INVALID', `${option} has ${faults.length} bad hosts`, {
-      faults,
+  if (errors.length > 0) {
+    throw new AdmissionError('CONFIG_INVALID', `${option} has ${errors.length} bad hosts`, {
+      errors,
     })
   }
   return new Set(parsed.flatMap((url) => (url === undefined ? [] : [endpointOf(url)])))

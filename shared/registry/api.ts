@@ -3,6 +3,7 @@ import { AdmissionError } from '../errors.ts'
 import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { AddressPolicy } from './address.ts'
 import type { SessionAuth } from './auth.ts'
+import type { BreakerTarget } from './circuit-breaker.ts'
 import { type Detour, followDetour } from './detour.ts'
 import {
   type CallContext,
@@ -14,7 +15,6 @@ import {
 import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, OCI_INDEX, readManifest } from './manifest.ts'
 import { distinct, doubtAbout, entriesUnderTag, listReferrers } from './referrers.ts'
-import type { BreakerTarget } from './silence.ts'
 import type { Descriptor, Manifest, Referrers, Repository } from './types.ts'
 
 export interface RegistryApiOptions {
@@ -57,7 +57,7 @@ export class RegistryApi {
       )
       return response.status === 206 ? response.body : undefined
     } catch (thrown) {
-      // Whoever asks goes on to fetch the whole blob, and meets any fault that lasts there.
+      // Whoever asks goes on to fetch the whole blob, and meets any error that lasts there.
       if (thrown instanceof AdmissionError) return undefined
       throw thrown
     }

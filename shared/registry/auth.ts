@@ -154,7 +154,7 @@ class ReviewAuth implements SessionAuth {
       this.#context,
       now,
     ).catch((thrown: unknown) => {
-      throw asLoginFault(thrown, 'logging in')
+      throw asLoginError(thrown, 'logging in')
     })
     return { header: `Bearer ${token}`, expiresAt }
   }
@@ -172,7 +172,7 @@ class ReviewAuth implements SessionAuth {
     // A credential provider may use the network, so it is subject to the concurrency limit.
     const credential = await limit(() => this.#credentials(host, repository, signal)).catch(
       (thrown: unknown) => {
-        throw asLoginFault(thrown, `credential for ${host}`)
+        throw asLoginError(thrown, `credential for ${host}`)
       },
     )
     return { credential, key: `${place} ${JSON.stringify(credential ?? null)}` }
@@ -191,7 +191,7 @@ function unauthorized(where: Repository, why: string): AdmissionError {
  * Reports a bad token response as a login failure, so that it is not blamed on the requested
  * content.
  */
-function asLoginFault(thrown: unknown, doing: string): AdmissionError {
+function asLoginError(thrown: unknown, doing: string): AdmissionError {
   const error = toAdmissionError(thrown, doing)
   const isAboutContent =
     error.code === 'REGISTRY_RESPONSE_INVALID' || error.code === 'REGISTRY_TOO_LARGE'

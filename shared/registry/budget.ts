@@ -2,12 +2,12 @@ import pLimit, { type LimitFunction } from 'p-limit'
 import { AdmissionError } from '../errors.ts'
 import { MAX_CONCURRENT_CALLS, MAX_SESSION_BYTES } from '../limits/registry.ts'
 import { AttestationBudget } from './attestation-budget.ts'
+import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
-import type { Silence } from './silence.ts'
 
 interface BudgetOptions {
   signal: AbortSignal
-  silence: Silence | undefined
+  silence: CircuitBreaker | undefined
   tries?: number
   maxAttestationBytes: number
 }
@@ -40,7 +40,7 @@ export class SessionBudget {
   }
 
   /**
-   * An exhausted budget is not a content fault: one huge image must not make others look unsigned.
+   * An exhausted budget is not a content error: one huge image must not make others look unsigned.
    */
   #spend(bytes: number): void {
     this.#bytes += bytes

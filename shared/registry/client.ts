@@ -3,11 +3,11 @@ import { MAX_ATTESTATION_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '../l
 import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { type AddressOptions, createAddressPolicy } from './address.ts'
 import { createAuth } from './auth.ts'
+import { createCircuitBreakers } from './circuit-breaker.ts'
 import { createGuardedFetch } from './fetch.ts'
 import { RecentDescriptors } from './recent.ts'
 import { createSession } from './session.ts'
 import { shareQuestions } from './sharing.ts'
-import { rememberSilence } from './silence.ts'
 import type { CredentialNames, RegistryClient } from './types.ts'
 
 export interface RegistryClientOptions extends AddressOptions {
@@ -47,7 +47,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   })
   const tokenHosts = options.tokenHosts ?? {}
   const authWith = createAuth({ fetch, addresses, now, tokenHosts })
-  const silenceFor = rememberSilence(now)
+  const silenceFor = createCircuitBreakers(now)
   const recent = options.tagTtlMs ? new RecentDescriptors(now, options.tagTtlMs) : undefined
   const shareFor = options.sharesQuestions ? shareQuestions(now) : undefined
   return {

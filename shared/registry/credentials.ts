@@ -1,5 +1,5 @@
 import { fromBase64, fromUtf8 } from '../bytes.ts'
-import { AdmissionError, type Fault } from '../errors.ts'
+import { AdmissionError, type Diagnostic } from '../errors.ts'
 import { isRecord } from '../json.ts'
 import type { CredentialsPort, RegistryCredential } from '../ports.ts'
 import {
@@ -19,20 +19,20 @@ type Fields = Record<string, unknown>
 
 /**
  * The credentials of a docker config: `config.json` and `.dockerconfigjson` with their `auths`, or
- * the older `.dockercfg` without. Throws `CONFIG_INVALID` with every fault. Credential helpers are
+ * the older `.dockercfg` without. Throws `CONFIG_INVALID` with every error. Credential helpers are
  * refused: they are programs on the user's machine, and a silently missing login would look like an
  * unsigned image.
  *
  * @example parseDockerConfig('{"auths":{"registry.example":{"auth":"dTpw"}}}', 'regcred')
  */
 export function parseDockerConfig(text: string, source: string): readonly CredentialEntry[] {
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   const config = parseObject(text)
-  if (config === undefined) faults.push({ path: source, message: 'not a JSON object' })
-  const entries = config === undefined ? [] : readConfig(config, source, faults)
-  if (faults.length === 0) return entries
-  const list = faults.map(({ path, message }) => `${path}: ${message}`).join('; ')
-  throw new AdmissionError('CONFIG_INVALID', list, { faults })
+  if (config === undefined) errors.push({ path: source, message: 'not a JSON object' })
+  const entries = config === undefined ? [] : readConfig(config, source, errors)
+  if (errors.length === 0) return entries
+  const list = errors.map(({ path, message }) => `${path}: ${message}`).join('; ')
+  throw new AdmissionError('CONFIG_INVALID', list, { errors })
 }
 
 /**
@@ -49,30 +49,35 @@ export function credentialsFrom(entries: readonly CredentialEntry[]): Credential
     (host === 'registry.hub.docker.com' ? find('docker.io', repository) : undefined)
 }
 
-function readConfig(config: Fields, source: string, faults: Fault[]): CredentialEntry[] {
+function readConfig(config: Fields, source: string, errors: Diagnostic[]): CredentialEntry[] {
   for (const helper of ['credHelpers', 'credsStore']) {
     if (own(config, helper) !== undefined) {
       const message = 'credential helpers are not run here; write the credential into auths'
-      faults.push({ path: `${source}.${helper}`, message })
+      errors.push({ path: `${source}.${helper}`, message })
     }
   }
   const auths = own(config, 'auths')
-  if (auths === undefined && faults.length > 0) return []
+  if (auths === undefined && errors.length > 0) return []
   const map = auths === undefined ? config : auths
   const prefix = auths === undefined ? source : `${source}.auths`
   if (!isRecord(map)) {
-    faults.push({ path: prefix, message: 'not an object' })
+    errors.push({ path: prefix, message: 'not an object' })
     return []
   }
   return Object.keys(map).flatMap((key) => {
-    return readEntry(key, map[key], `${prefix}[${nameOf(key)}]`, faults)
+    return readEntry(key, map[key], `${prefix}[${nameOf(key)}]`, errors)
   })
 }
 
-function readEntry(key: string, value: unknown, path: string, faults: Fault[]): CredentialEntry[] {
+function readEntry(
+  key: string,
+  value: unknown,
+  path: string,
+  errors: Diagnostic[],
+): CredentialEntry[] {
   const pattern = parseHostPattern(key)
   if (pattern === undefined) {
-    faults.push({
+    errors.push({
       path,
       message: 'not host[:port][/path], with * only inside the labels of the host',
     })
@@ -80,7 +85,7 @@ function readEntry(key: string, value: unknown, path: string, faults: Fault[]): 
   }
   const credential = isRecord(value) ? readCredential(value) : 'not an object'
   if (typeof credential !== 'string') return [{ pattern, credential }]
-  faults.push({ path, message: credential })
+  errors.push({ path, message: credential })
   return []
 }
 

@@ -8,11 +8,11 @@ import { doubtAbout, hasNoApi } from './referrers.ts'
 export interface Detour {
   /** The first page of the list. Without it, the fallback tag decides. */
   page?: GuardedResponse
-  /** A fault that may hide a list. It stands unless there is a fallback tag. */
+  /** An error that may hide a list. It stands unless there is a fallback tag. */
   doubt?: AdmissionError | undefined
 }
 
-/** Faults of the other host. The request's own deadline and bounds are not among them. */
+/** Errors of the other host. The request's own deadline and bounds are not among them. */
 const NO_ANSWER: readonly ErrorCode[] = [
   'REGISTRY_UNREACHABLE',
   'REGISTRY_THROTTLED',

@@ -11,7 +11,7 @@ import type { FetchHeaders, FetchInit, FetchPort, FetchResponse } from '../ports
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
-import type { BreakerTarget, Silence } from './silence.ts'
+import type { BreakerTarget, CircuitBreaker } from './circuit-breaker.ts'
 
 /** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
 export interface CallContext {
@@ -23,7 +23,7 @@ export interface CallContext {
   /** Called for every body chunk; throws when the review's budget is spent. */
   onBytes(count: number): void
   /** Fails calls to unresponsive repositories at once. Without it every call waits for its timeout. */
-  silence?: Silence
+  silence?: CircuitBreaker
   /** Tries of a call, the first included, unless the fetch has a number of its own. */
   tries?: number | undefined
   /** Added to the timeout of a call whose body is known to be large, milliseconds. */
@@ -91,7 +91,7 @@ export interface GuardedFetchOptions {
 }
 
 /** A response or a retryable failure; `waitMs` is from `Retry-After`. */
-type Attempt = { response: GuardedResponse } | { fault: AdmissionError; waitMs: number | undefined }
+type Attempt = { response: GuardedResponse } | { error: AdmissionError; waitMs: number | undefined }
 
 /**
  * A fetch for addresses, redirects and bodies that an attacker may have written. Every hop is checked against the
@@ -162,7 +162,7 @@ async function attemptAll(
       attempt === (options.tries ?? context.tries ?? MAX_TRIES) ||
       options.now() + waitMs >= endsAt
     )
-      throw result.fault
+      throw result.error
     await wait(waitMs, context.signal)
   }
 }
@@ -177,23 +177,23 @@ async function tryOnce(
     const response = await followRedirects(request, context, options, what)
     const { status } = response
     if (status === 429) {
-      const fault = new AdmissionError('REGISTRY_THROTTLED', `${what}: answered 429`)
-      return { fault, waitMs: retryAfter(response.headers, options.now()) }
+      const error = new AdmissionError('REGISTRY_THROTTLED', `${what}: answered 429`)
+      return { error, waitMs: retryAfter(response.headers, options.now()) }
     }
     // 501 is final: it says that a call is not implemented, as old registries do of referrers.
     if (status < 500 || status === 501) return { response }
-    const fault = new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${status}`)
-    return { fault, waitMs: retryAfter(response.headers, options.now()) }
+    const error = new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${status}`)
+    return { error, waitMs: retryAfter(response.headers, options.now()) }
   } catch (cause) {
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause
-    const fault = new AdmissionError(
+    const error = new AdmissionError(
       'REGISTRY_UNREACHABLE',
       `${what}: connection failed${networkCodeOf(cause)}`,
       {
         cause,
       },
     )
-    return { fault, waitMs: undefined }
+    return { error, waitMs: undefined }
   }
 }
 

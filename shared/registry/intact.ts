@@ -5,7 +5,7 @@ import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
 import { essenceOf, isManifestType } from './manifest.ts'
 
 /**
- * Throws unless the answer holds what is stored under a tag, whole. Only then may a fault in it be
+ * Throws unless the answer holds what is stored under a tag, whole. Only then may an error in it be
  * blamed on whoever pushed it. Without a digest to compare, it has to be a JSON object that is sent
  * as a manifest or names its schema: registries store nothing else under a tag.
  */

@@ -19,7 +19,7 @@ const UNSUPPORTED_STATUSES: readonly number[] = [400, 404, 405, 406, 501]
  * subject. Pagination stays on one origin, because the credential is sent along.
  *
  * The registry generates the list, so an unreadable one is `REGISTRY_UNREACHABLE` and not a content
- * fault. An overlong one is truncated, with `omitted` set.
+ * error. An overlong one is truncated, with `omitted` set.
  */
 export async function listReferrers(
   first: URL,

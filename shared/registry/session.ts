@@ -4,10 +4,10 @@ import type { ImageReference } from '../image/types.ts'
 import { notFound, RegistryApi, type RegistryApiOptions } from './api.ts'
 import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
+import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
 import type { RecentDescriptors } from './recent.ts'
 import type { Share } from './sharing.ts'
-import type { Silence } from './silence.ts'
 import type {
   CredentialNames,
   Descriptor,
@@ -23,7 +23,7 @@ export interface SessionOptions extends RegistryApiOptions {
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
   signal: AbortSignal
   tries: number
-  silence: Silence | undefined
+  silence: CircuitBreaker | undefined
   maxAttestationBytes: number
   cluster: string | undefined
   recent: RecentDescriptors | undefined

@@ -22,7 +22,7 @@ export interface Sharer {
  * Worker's finished request would leave those who wait for it without an answer.
  *
  * A review asks for itself when the first asker fails, when its own time is up, and from half of
- * that time on. So every fault that it reports is its own, and one stalled connection holds up nobody
+ * that time on. So every error that it reports is its own, and one stalled connection holds up nobody
  * else for long.
  */
 export function shareQuestions(now: () => number): (sharer: Sharer) => Share {

@@ -6,10 +6,10 @@ import {
   REGISTRY_TOKEN_SLACK_MS,
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
+import type { BreakerTarget } from './circuit-breaker.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
 import { brokenAnswer, objectIn } from './intact.ts'
 import { field, type RegistryObject } from './json-object.ts'
-import type { BreakerTarget } from './silence.ts'
 
 /** A request to a token service. The scope is ours, never the challenge's. */
 export interface TokenRequest {

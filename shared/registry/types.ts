@@ -1,8 +1,8 @@
 import type { Bytes } from '../bytes.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
+import type { Requester } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
-import type { Requester } from './silence.ts'
 
 /** OCI content descriptor. */
 export interface Descriptor {

@@ -1,5 +1,5 @@
 import type { UserInfo } from '../admission/types.ts'
-import type { InputFault, InputObject } from '../apiserver/source.ts'
+import type { InputError, InputObject } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
 import type { FieldSteps, ScanNotice, ScanRegion } from './report.ts'
 
@@ -62,6 +62,6 @@ export interface ScanInput {
   isStrict?: boolean | undefined
   failsOnWarnings?: boolean | undefined
   /** What the caller met while gathering the input. The report counts them as its own. */
-  faults?: readonly InputFault[] | undefined
+  errors?: readonly InputError[] | undefined
   notices?: readonly ScanNotice[] | undefined
 }

@@ -1,11 +1,11 @@
 import type { ChainContext, RequestAttributes } from '../apiserver/context.ts'
-import type { InputFault, InputObject } from '../apiserver/source.ts'
+import type { InputError, InputObject } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
-import type { FaultyField, ScanFinding, ScanPolicy } from './report.ts'
+import type { FailingField, ScanFinding, ScanPolicy } from './report.ts'
 
 /** A finding whose fields are not placed in the file yet. */
 export interface UnplacedFinding extends Omit<ScanFinding, 'place' | 'fields' | 'via' | 'waiver'> {
-  fields: readonly FaultyField[]
+  fields: readonly FailingField[]
 }
 
 /** One thing that a policy says about a request. It may say several. */
@@ -32,7 +32,7 @@ export interface JudgedRequest {
 /** Countersign's own webhooks. */
 export interface ImageJudge {
   policies: readonly ScanPolicy[]
-  faults: readonly InputFault[]
+  errors: readonly InputError[]
   /** `pinned` is the object with the digests that mutate adds, if it adds any. Calls may overlap. */
   judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[]; pinned?: JsonObject }>
 }

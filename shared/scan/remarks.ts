@@ -1,32 +1,32 @@
-import type { InputFault, InputPlace } from '../apiserver/source.ts'
+import type { InputError, InputPlace } from '../apiserver/source.ts'
 import { MAX_LISTED_REMARKS } from '../limits/scan-results.ts'
 import type { ScanNotice } from './report.ts'
 
 /** A bounded list without repetitions. */
 class Listed {
-  readonly #kept = new Map<string, InputFault>()
+  readonly #kept = new Map<string, InputError>()
   #more = 0
 
-  add({ message, place }: InputFault): void {
+  add({ message, place }: InputError): void {
     const key = place ? `${place.file}:${place.line} ${message}` : message
     if (this.#kept.has(key)) return
     if (this.#kept.size === MAX_LISTED_REMARKS) this.#more++
     else this.#kept.set(key, { message, ...(place && { place }) })
   }
 
-  get all(): InputFault[] {
+  get all(): InputError[] {
     const rest = this.#more === 0 ? [] : [{ message: `${this.#more} more are not listed` }]
     return [...this.#kept.values(), ...rest]
   }
 }
 
-/** Collects the faults and notices of a scan. */
+/** Collects the errors and notices of a scan. */
 export class ScanRemarks {
-  readonly #faults = new Listed()
+  readonly #errors = new Listed()
   readonly #notices = new Map<ScanNotice['type'], Listed>()
 
-  fault(message: string, place?: InputPlace): void {
-    this.#faults.add({ message, place })
+  addError(message: string, place?: InputPlace): void {
+    this.#errors.add({ message, place })
   }
 
   notice(type: ScanNotice['type'], message: string, place?: InputPlace): void {
@@ -36,15 +36,15 @@ export class ScanRemarks {
   }
 
   take(from: {
-    faults?: readonly InputFault[] | undefined
+    errors?: readonly InputError[] | undefined
     notices?: readonly ScanNotice[] | undefined
   }): void {
-    for (const fault of from.faults ?? []) this.#faults.add(fault)
+    for (const error of from.errors ?? []) this.#errors.add(error)
     for (const { type, message, place } of from.notices ?? []) this.notice(type, message, place)
   }
 
-  get faults(): InputFault[] {
-    return this.#faults.all
+  get errors(): InputError[] {
+    return this.#errors.all
   }
 
   get notices(): ScanNotice[] {

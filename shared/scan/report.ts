@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../apiserver/source.ts'
+import type { InputError, InputPlace } from '../apiserver/source.ts'
 
 /**
  * `warn`: a check failed under the action Warn or Audit. `skip`: the policy does not apply.
@@ -20,13 +20,13 @@ export interface ScanRegion extends InputPlace {
 export type FieldFix = { type: 'set'; value: string | number | boolean } | { type: 'remove' }
 
 /** A field of a manifest that made a check fail, by its value or by its absence. */
-export interface FaultyField {
+export interface FailingField {
   path: FieldSteps
   /** Only if the check leaves no choice. */
   fix?: FieldFix | undefined
 }
 
-export interface PlacedField extends FaultyField {
+export interface PlacedField extends FailingField {
   /** The field, or its nearest parent that the file has. */
   place: ScanRegion
   isAbsent?: true | undefined
@@ -115,7 +115,7 @@ export const WORST_FIRST: readonly (keyof VerdictCounts)[] = [
 ]
 
 /** Something to know that is no verdict. */
-export interface ScanNotice extends InputFault {
+export interface ScanNotice extends InputError {
   type: 'unused-policy' | 'uncovered-file' | 'stale-waiver' | 'assumed' | 'info'
 }
 
@@ -144,6 +144,6 @@ export interface ScanReport {
   policies: readonly (ScanPolicy & { counts: VerdictCounts })[]
   counts: VerdictCounts
   /** Input that could not be used. Everything else was still judged. */
-  faults: readonly InputFault[]
+  faults: readonly InputError[]
   notices: readonly ScanNotice[]
 }

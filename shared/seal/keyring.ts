@@ -1,6 +1,6 @@
 import { type Bytes, concat, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
-import { AdmissionError, type Fault, toAdmissionError } from '../errors.ts'
+import { AdmissionError, type Diagnostic, toAdmissionError } from '../errors.ts'
 import { MIN_SECRET_BYTES } from '../limits/seal.ts'
 import type { HashPort, KmsKey, KmsPort } from '../ports.ts'
 import type { KeyRing, MacKey } from './types.ts'
@@ -85,11 +85,11 @@ export interface RingSecret {
  * `CONFIG_INVALID` for an empty ring, a bad or repeated key id and a secret that is too short.
  */
 export function secretKeyRing(secrets: readonly RingSecret[], hash: HashPort): KeyRing {
-  const faults = ringFaults(secrets)
+  const errors = ringErrors(secrets)
   const [first] = secrets
-  if (faults.length > 0 || first === undefined) {
-    const listed = faults.map(({ path, message }) => `${path}: ${message}`).join('; ')
-    throw new AdmissionError('CONFIG_INVALID', `the secrets of the seal: ${listed}`, { faults })
+  if (errors.length > 0 || first === undefined) {
+    const listed = errors.map(({ path, message }) => `${path}: ${message}`).join('; ')
+    throw new AdmissionError('CONFIG_INVALID', `the secrets of the seal: ${listed}`, { errors })
   }
   const ring = new Map(secrets.map(({ kid, secret }) => [kid, secret.slice() as Bytes]))
   const keys = new Map<string, MacKey>()
@@ -113,24 +113,24 @@ export function secretKeyRing(secrets: readonly RingSecret[], hash: HashPort): K
   }
 }
 
-function ringFaults(secrets: readonly RingSecret[]): Fault[] {
-  const faults: Fault[] = []
-  if (secrets.length === 0) faults.push({ path: '[0]', message: 'must be given' })
+function ringErrors(secrets: readonly RingSecret[]): Diagnostic[] {
+  const errors: Diagnostic[] = []
+  if (secrets.length === 0) errors.push({ path: '[0]', message: 'must be given' })
   const seen = new Set<string>()
   for (const [index, { kid, secret }] of secrets.entries()) {
     const path = `[${index}]`
     if (!KID.test(kid)) {
-      faults.push({ path: `${path}.kid`, message: 'must be 1 to 32 characters of a-z 0-9 -' })
+      errors.push({ path: `${path}.kid`, message: 'must be 1 to 32 characters of a-z 0-9 -' })
     } else if (seen.has(kid)) {
-      faults.push({ path: `${path}.kid`, message: `occurs twice: ${kid}` })
+      errors.push({ path: `${path}.kid`, message: `occurs twice: ${kid}` })
     }
     seen.add(kid)
     if (secret.length < MIN_SECRET_BYTES) {
       const message = `has ${secret.length} bytes, at least ${MIN_SECRET_BYTES} must be`
-      faults.push({ path: `${path}.secret`, message })
+      errors.push({ path: `${path}.secret`, message })
     }
   }
-  return faults
+  return errors
 }
 
 function macKey(key: Bytes, hash: HashPort): MacKey {

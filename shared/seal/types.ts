@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import type { SilentTarget } from '../registry/silence.ts'
+import type { UnresponsiveTarget } from '../registry/circuit-breaker.ts'
 
 /**
  * A host call that succeeded, for exactly this policy, attestor, image string and digest. Failures
@@ -37,7 +37,7 @@ export interface Outcomes {
   /** SHA-256 hex of the outcomes annotation written with the seal, which authenticates it. */
   record?: string
   /** Repositories and registries that did not answer. */
-  silent?: readonly SilentTarget[]
+  silent?: readonly UnresponsiveTarget[]
 }
 
 /** What a seal is bound to besides its body; recomputed from the request by whoever opens it. */

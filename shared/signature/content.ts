@@ -81,7 +81,7 @@ export interface FoundSignature<Content = SignedContent> {
   screen?(): Promise<number>
   /**
    * The signed content, after checking that it refers to the image; undefined for another kind of
-   * artifact. Throws AdmissionError; `isContentFault` separates rejected from inconclusive.
+   * artifact. Throws AdmissionError; `isContentError` separates rejected from inconclusive.
    */
   read(): Promise<Content | undefined>
 }

@@ -10,7 +10,7 @@ import type { Descriptor } from '../registry/types.ts'
  * access can cause them, so they must never be treated as an outage. A digest mismatch is not one
  * of them: it comes from a broken or dishonest registry, and the content remains unknown.
  */
-const CONTENT_FAULTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+const CONTENT_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'SIGNATURE_MALFORMED',
   'JSON_INVALID',
   'REGISTRY_NOT_FOUND',
@@ -18,9 +18,9 @@ const CONTENT_FAULTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'REGISTRY_TOO_LARGE',
 ])
 
-/** True when the fault lies in the published content, false when the content could not be read. */
-export function isContentFault(error: AdmissionError): boolean {
-  return CONTENT_FAULTS.has(error.code)
+/** True when the error lies in the published content, false when the content could not be read. */
+export function isContentError(error: AdmissionError): boolean {
+  return CONTENT_ERRORS.has(error.code)
 }
 
 /** The error for published content that is malformed or does not sign this image. */

@@ -19,7 +19,7 @@ export function conclude(
   const candidates = results.flatMap((result) => result.candidates)
   const signer = results.find((result) => result.signer !== undefined)?.signer
   if (signer !== undefined) return { status: 'verified', signer, candidates }
-  const error = results.find((result) => result.fault !== undefined)?.fault
+  const error = results.find((result) => result.error !== undefined)?.error
   if (error !== undefined) return { status: 'inconclusive', error, candidates }
   const omitted = results.flatMap((result) => result.omitted)
   if (omitted.length > 0) {

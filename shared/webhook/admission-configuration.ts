@@ -1,6 +1,6 @@
 import { compareTexts } from '../policy/types.ts'
+import { type ImagePolicyWebhookConfig, REVIEW_PLUGIN } from './image-policy-webhook.ts'
 import { type CallerCredential, userOf } from './kubeconfig-user.ts'
-import { REVIEW_PLUGIN, type ReviewPluginConfig } from './review-plugin.ts'
 import type { WebhookTarget } from './types.ts'
 
 /** Inputs for the API server's admission configuration files. */
@@ -14,7 +14,7 @@ export interface ServerOptions {
   /** Subfolders for manifest-based admission, by plugin. Absent when applying API objects. */
   manifests?: { mutating: string; validating: string; policies?: string }
   /** The review plugin's configuration. If absent, the plugin is not configured. */
-  imagePolicy?: ReviewPluginConfig
+  imagePolicy?: ImagePolicyWebhookConfig
 }
 
 /**
@@ -60,7 +60,7 @@ const AUTHORITY = /^https:\/\/(?<host>\[[^\]]*\]|[^/?#:]*)(?::(?<port>[0-9]+))?/
  * needs none.
  */
 export function admissionConfiguration(options: ServerOptions): object | undefined {
-  const plugins = [...webhookPlugins(options), ...reviewPlugins(options)]
+  const plugins = [...webhookPlugins(options), ...imagePolicyWebhooks(options)]
   if (plugins.length === 0) return undefined
   return { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'AdmissionConfiguration', plugins }
 }
@@ -95,6 +95,6 @@ function webhookPlugins({ folder, credentials, manifests }: ServerOptions): obje
   ]
 }
 
-function reviewPlugins({ imagePolicy }: ServerOptions): object[] {
+function imagePolicyWebhooks({ imagePolicy }: ServerOptions): object[] {
   return imagePolicy === undefined ? [] : [{ name: REVIEW_PLUGIN, configuration: { imagePolicy } }]
 }

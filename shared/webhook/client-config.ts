@@ -3,7 +3,7 @@ import { ObjectField } from '../apiserver/kinds/validation/field.ts'
 import { causeText, type FieldError } from '../apiserver/status.ts'
 
 /** All errors that the API server's validation reports for a webhook URL. */
-export function urlFaults(url: string): string[] {
+export function urlErrors(url: string): string[] {
   const field = new ObjectField(url, 'clientConfig.url')
   checkUrl(field)
   return field.errors.map(causeWithoutToken)

@@ -54,12 +54,12 @@ export function offloadedConditions(
   if (base.matchConditions.length === 0) return { isFineGrained: false, conditions: [], notes }
   const forms = [base, ...source.variants]
   const foreign = base.matchConditions.flatMap(({ name }, index) => {
-    const fault = forms
-      .map((form) => faultOf(form, index, environment))
+    const error = forms
+      .map((form) => errorOf(form, index, environment))
       .find((each) => each !== undefined)
-    return fault === undefined
+    return error === undefined
       ? []
-      : [`match condition ${JSON.stringify(name)} is not known to the API server (${fault})`]
+      : [`match condition ${JSON.stringify(name)} is not known to the API server (${error})`]
   })
   if (foreign.length > 0) {
     notes.push(
@@ -188,7 +188,7 @@ function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boo
 }
 
 /** The first compile error of a condition in the API server's environment, if any. */
-function faultOf(
+function errorOf(
   form: CompiledPolicy,
   index: number,
   environment: Environment,

@@ -36,12 +36,12 @@ export interface Prepared {
   hash: string
 }
 
-/** Resolves each policy's selectors and match conditions, appending to `notes` and `faults`. */
+/** Resolves each policy's selectors and match conditions, appending to `notes` and `errors`. */
 export async function preparePolicies(
   sources: readonly PolicySource[],
   environment: Environment,
   options: WebhookOptions,
-  { notes, faults }: { notes: WebhookNote[]; faults: WebhookNote[] },
+  { notes, errors }: { notes: WebhookNote[]; errors: WebhookNote[] },
 ): Promise<Prepared[]> {
   return Promise.all(
     sources.map(async (source): Promise<Prepared> => {
@@ -51,12 +51,12 @@ export async function preparePolicies(
       const nothing = selectsNothing(selectors)
       if (nothing !== undefined) {
         const message = `${nothing}, so that the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or leave the policy out there`
-        faults.push({ path, message })
+        errors.push({ path, message })
       }
       if (webhookRules(formsOf(source)).length === 0) {
         const message =
           'its rules are about nothing that is in a namespace, so that the policy would never be enforced: write it as an ImageValidatingPolicy'
-        faults.push({ path, message })
+        errors.push({ path, message })
       }
       const reserved = [bootstrapCondition(options), ownedCondition([source], 'mutate')].flatMap(
         (each) => each?.name ?? [],

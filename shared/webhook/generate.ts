@@ -25,25 +25,25 @@ import { validateWebhookConfiguration } from './validate.ts'
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
- * is byte-identical for any order of `policies`. `faults` reports duplicate policy names,
+ * is byte-identical for any order of `policies`. `errors` reports duplicate policy names,
  * unsatisfiable selectors, and anything the API server would reject.
  */
 export async function generateWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
-  const { sources, faults } = policySources(policies)
+  const { sources, errors } = policySources(policies)
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
-  const prepared = await preparePolicies(sources, environment, options, { notes, faults })
+  const prepared = await preparePolicies(sources, environment, options, { notes, errors })
   const mutating = await configurationFor('mutate', inMutate(prepared, options), options)
   const validating = await configurationFor('validate', prepared, options)
   for (const configuration of [mutating, validating]) {
-    faults.push(...validateWebhookConfiguration(configuration, options))
-    faults.push(...longUrls(configuration))
+    errors.push(...validateWebhookConfiguration(configuration, options))
+    errors.push(...longUrls(configuration))
     notes.push(...manyClients(configuration))
   }
-  return { mutating, validating, notes, faults }
+  return { mutating, validating, notes, errors }
 }
 
 /** What one policy needs an API server to send in one phase. */
@@ -60,7 +60,7 @@ export async function neededWebhooks(
 ): Promise<NeededWebhook[]> {
   const { sources } = policySources(policies)
   const environment = webhookEnvironment(options.minor, await loadRegex())
-  const prepared = await preparePolicies(sources, environment, options, { notes: [], faults: [] })
+  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : prepared) {

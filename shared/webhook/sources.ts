@@ -12,13 +12,13 @@ export interface PolicySource {
 }
 
 /**
- * Groups policies with their variants, sorted by namespace and name. Duplicate names are faults.
+ * Groups policies with their variants, sorted by namespace and name. Duplicate names are errors.
  */
 export function policySources(policies: readonly CompiledPolicy[]): {
   sources: PolicySource[]
-  faults: WebhookNote[]
+  errors: WebhookNote[]
 } {
-  const faults: WebhookNote[] = []
+  const errors: WebhookNote[] = []
   const byKey = new Map<string, CompiledPolicy[]>()
   for (const policy of policies) {
     // JSON mode policies apply to files and need no webhook.
@@ -31,7 +31,7 @@ export function policySources(policies: readonly CompiledPolicy[]): {
     const variants = forms.filter(({ autogen }) => autogen !== undefined)
     const [base] = bases
     if (base === undefined || bases.length > 1 || hasTwice(variants)) {
-      faults.push({ path: `policy ${key}`, message: duplicateText(forms) })
+      errors.push({ path: `policy ${key}`, message: duplicateText(forms) })
     }
     if (base === undefined) return []
     variants.sort((a, b) => compareTexts(a.autogen ?? '', b.autogen ?? ''))
@@ -42,7 +42,7 @@ export function policySources(policies: readonly CompiledPolicy[]): {
       compareTexts(a.base.namespace ?? '', b.base.namespace ?? '') ||
       compareTexts(a.base.name, b.base.name),
   )
-  return { sources, faults: faults.sort((a, b) => compareTexts(a.path, b.path)) }
+  return { sources, errors: errors.sort((a, b) => compareTexts(a.path, b.path)) }
 }
 
 function hasTwice(variants: readonly CompiledPolicy[]): boolean {

@@ -93,17 +93,17 @@ export interface WebhookOptions {
   isStatic?: boolean
 }
 
-/** A warning or fault for the operator. */
+/** A warning or error for the operator. */
 export interface WebhookNote {
   /** `policy <key> (<file:line>)`, or the path in a configuration. */
   path: string
   message: string
 }
 
-/** Both configurations of a cluster. With faults, they are not to be applied. */
+/** Both configurations of a cluster. With errors, they are not to be applied. */
 export interface GeneratedWebhooks {
   mutating: WebhookConfiguration
   validating: WebhookConfiguration
   notes: readonly WebhookNote[]
-  faults: readonly WebhookNote[]
+  errors: readonly WebhookNote[]
 }

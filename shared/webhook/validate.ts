@@ -4,7 +4,7 @@ import { checkObjectMeta } from '../apiserver/kinds/validation/metadata.ts'
 import { dnsSubdomainErrors } from '../apiserver/kinds/validation/names.ts'
 import { fromBase64, fromUtf8 } from '../bytes.ts'
 import { OLDEST_MINOR } from '../cel/compile/profiles.ts'
-import type { Fault } from '../errors.ts'
+import type { Diagnostic } from '../errors.ts'
 import { parseJson } from '../json.ts'
 import { causeWithoutToken } from './client-config.ts'
 import { STATIC_SUFFIX } from './names.ts'
@@ -17,7 +17,7 @@ import type { WebhookConfiguration, WebhookOptions } from './types.ts'
 export function validateWebhookConfiguration(
   configuration: WebhookConfiguration,
   { minor = OLDEST_MINOR, isStatic = false }: Pick<WebhookOptions, 'minor' | 'isStatic'> = {},
-): Fault[] {
+): Diagnostic[] {
   const root = new ObjectField(parseJson(JSON.stringify(configuration)))
   checkObjectMeta(root.at('metadata'), dnsSubdomainErrors)
   checkSuffix(root.at('metadata').at('name'), isStatic)

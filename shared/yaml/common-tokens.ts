@@ -1,8 +1,8 @@
 import { CST } from 'yaml'
 import type { JsonValue } from '../json.ts'
 import { doubleQuoted, hasJsonOnlyEscape } from './escapes.ts'
-import { type Outline, outlineOf } from './outline.ts'
 import { plainJson } from './scalars.ts'
+import { createNode, type SourceNode } from './source-node.ts'
 
 /** Thrown at anything that is left to the library. There is only one, since stack traces are slow. */
 export const UNCOMMON = new Error('uncommon YAML')
@@ -72,9 +72,9 @@ export class CommonTokens {
   }
 
   /** A value that was left out after the indicator that ends at `from`. */
-  empty(from: number): Outline {
+  empty(from: number): SourceNode {
     const at = this.#endOf(SPACES, from)
-    return outlineOf(null, at, at)
+    return createNode(null, at, at)
   }
 
   /** A quoted scalar, or the first line of a plain one. */
@@ -102,7 +102,7 @@ export class CommonTokens {
   }
 
   /** The plain scalar that begins at `start` and goes on here, on lines deeper than `indent`. */
-  folded(start: number, indent: number): Outline {
+  folded(start: number, indent: number): SourceNode {
     if (this.text[start] === '"' || this.text[start] === "'") giveUp()
     let end = start
     while (this.column > indent) {
@@ -112,11 +112,11 @@ export class CommonTokens {
       if (!this.skip()) giveUp()
     }
     const source = this.text.slice(start, end)
-    return outlineOf(decode({ type: 'scalar', offset: 0, indent, source }), start, end)
+    return createNode(decode({ type: 'scalar', offset: 0, indent, source }), start, end)
   }
 
   /** A `|` or `>` scalar in a collection at column `indent`. */
-  block(indent: number): Outline {
+  block(indent: number): SourceNode {
     const { text, at: start } = this
     const header = text.slice(start, this.#endOf(BLOCK_HEADER, start))
     const after = this.#endOf(SPACES, start + header.length)
@@ -130,7 +130,11 @@ export class CommonTokens {
     this.skip()
     const props = [{ type: 'block-scalar-header' as const, offset: 0, indent, source: header }]
     const source = text.slice(from, end)
-    return outlineOf(decode({ type: 'block-scalar', offset: 0, indent, props, source }), start, end)
+    return createNode(
+      decode({ type: 'block-scalar', offset: 0, indent, props, source }),
+      start,
+      end,
+    )
   }
 
   #endOfBlock(from: number, column: number, keepsEmptyLines: boolean): number {

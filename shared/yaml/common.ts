@@ -1,7 +1,7 @@
 import type { JsonValue } from '../json.ts'
 import { MAX_JSON_DEPTH, MAX_YAML_KEY_CHARS } from '../limits/documents.ts'
 import { CommonTokens, giveUp, UNCOMMON } from './common-tokens.ts'
-import { listOutline, type Outline, OutlineFields, outlineOf } from './outline.ts'
+import { createListNode, createNode, type SourceNode, SourceNodeFields } from './source-node.ts'
 
 /**
  * Reads a document in the YAML that manifests are commonly written in, several times as fast as
@@ -11,7 +11,7 @@ import { listOutline, type Outline, OutlineFields, outlineOf } from './outline.t
 export function readCommonYaml(
   text: string,
   maxValues: number,
-): { outline: Outline; comments: readonly number[] } | undefined {
+): { outline: SourceNode; comments: readonly number[] } | undefined {
   if (!text.endsWith('\n') || /^(?:---|\.\.\.)|\ufeff/m.test(text)) return undefined
   const tokens = new CommonTokens(text)
   try {
@@ -33,16 +33,16 @@ class CommonParser {
     this.#valuesLeft = maxValues - 1
   }
 
-  document(): Outline {
+  document(): SourceNode {
     const tokens = this.#tokens
     tokens.skip()
-    if (tokens.column < 0) return outlineOf(null, 0, 0)
+    if (tokens.column < 0) return createNode(null, 0, 0)
     const root = this.#node(-1, 1, true)
     return tokens.column < 0 && root.children !== undefined ? root : giveUp()
   }
 
   /** `indent` is the column of its parent. No block collection may open on the line of a key. */
-  #node(indent: number, depth: number, mayOpen: boolean): Outline {
+  #node(indent: number, depth: number, mayOpen: boolean): SourceNode {
     const tokens = this.#tokens
     const start = tokens.at
     const first = tokens.text[start]
@@ -56,26 +56,26 @@ class CommonParser {
     if (mayOpen && tokens.isAt(':')) return this.#map(value, start, depth)
     const end = tokens.at
     if (!tokens.skip()) giveUp()
-    return tokens.column > indent ? tokens.folded(start, indent) : outlineOf(value, start, end)
+    return tokens.column > indent ? tokens.folded(start, indent) : createNode(value, start, end)
   }
 
-  #list(depth: number): Outline {
+  #list(depth: number): SourceNode {
     const tokens = this.#tokens
     const { at: start, column } = tokens
-    const items: Outline[] = []
+    const items: SourceNode[] = []
     while (tokens.column === column && tokens.isAt('-')) {
       this.#count(depth)
       const after = ++tokens.at
       tokens.skip()
       items.push(tokens.column > column ? this.#node(column, depth + 1, true) : tokens.empty(after))
     }
-    return tokens.column > column ? giveUp() : listOutline(items, start)
+    return tokens.column > column ? giveUp() : createListNode(items, start)
   }
 
-  #map(firstKey: JsonValue, start: number, depth: number): Outline {
+  #map(firstKey: JsonValue, start: number, depth: number): SourceNode {
     const tokens = this.#tokens
     const { column } = tokens
-    const fields = new OutlineFields()
+    const fields = new SourceNodeFields()
     for (let key = firstKey, keyStart = start; ; key = tokens.scalar(false)) {
       if (!tokens.isAt(':')) giveUp()
       this.#count(depth)
@@ -87,7 +87,7 @@ class CommonParser {
     }
   }
 
-  #afterKey(column: number, depth: number): Outline {
+  #afterKey(column: number, depth: number): SourceNode {
     const tokens = this.#tokens
     const after = tokens.at
     const isBelow = tokens.skip()
@@ -96,13 +96,13 @@ class CommonParser {
   }
 
   /** Unlike the library, Go does not mind how lines are indented between brackets or quotes. */
-  #flow(depth: number): Outline {
+  #flow(depth: number): SourceNode {
     const tokens = this.#tokens
     const start = tokens.at
     const first = tokens.text[start]
-    if (first !== '[' && first !== '{') return outlineOf(tokens.scalar(true), start, tokens.at)
-    const fields = first === '{' ? new OutlineFields() : undefined
-    const items: Outline[] = []
+    if (first !== '[' && first !== '{') return createNode(tokens.scalar(true), start, tokens.at)
+    const fields = first === '{' ? new SourceNodeFields() : undefined
+    const items: SourceNode[] = []
     const closing = first === '{' ? '}' : ']'
     do {
       tokens.at++
@@ -114,10 +114,10 @@ class CommonParser {
       tokens.skip()
     } while (tokens.text[tokens.at] === ',')
     if (tokens.text[tokens.at++] !== closing) giveUp()
-    return fields?.outline(start) ?? listOutline(items, start)
+    return fields?.outline(start) ?? createListNode(items, start)
   }
 
-  #flowField(fields: OutlineFields, depth: number): void {
+  #flowField(fields: SourceNodeFields, depth: number): void {
     const tokens = this.#tokens
     const keyStart = tokens.at
     const name = this.#name(tokens.scalar(true), keyStart, fields)
@@ -130,7 +130,7 @@ class CommonParser {
   }
 
   /** Checks the key that was just read. */
-  #name(key: JsonValue, start: number, fields: OutlineFields): string {
+  #name(key: JsonValue, start: number, fields: SourceNodeFields): string {
     const { at, lineStart, text } = this.#tokens
     if (start < lineStart || at - start > MAX_YAML_KEY_CHARS || key === '<<') giveUp()
     const isText = typeof key === 'string'

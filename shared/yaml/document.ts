@@ -3,16 +3,16 @@ import { type JsonValue, parseJson } from '../json.ts'
 import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_LINES, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MIB } from '../limits/units.ts'
 import { readCommonYaml } from './common.ts'
-import { jsonOutline } from './json-text.ts'
-import type { Outline } from './outline.ts'
+import { parseJsonNodes } from './json-text.ts'
 import { cutterOf, type TextPart } from './parts.ts'
-import type { TextFault } from './survey.ts'
+import type { SourceNode } from './source-node.ts'
+import type { TextError } from './survey.ts'
 import { readUncommonYaml } from './uncommon.ts'
 
 /** Offsets count in `text`, whose lines end in line feeds. An empty document has the value null. */
 export type ParsedPart =
-  | { text: string; value: JsonValue; outline(): Outline; comments: readonly number[] }
-  | { text: string; faults: readonly TextFault[] }
+  | { text: string; value: JsonValue; outline(): SourceNode; comments: readonly number[] }
+  | { text: string; errors: readonly TextError[] }
 
 /** What the library would accept, while kubectl refuses it or reads something else. */
 const REFUSED: readonly [RegExp, string][] = [
@@ -27,12 +27,12 @@ const REFUSED: readonly [RegExp, string][] = [
   ],
 ]
 
-/** Parses one document in bounded memory. Never throws, and no fault quotes a value. */
+/** Parses one document in bounded memory. Never throws, and no error quotes a value. */
 export function parsePart(part: TextPart): ParsedPart {
   const excess = excessOf(part)
   if (excess !== undefined) {
     const message = `too much for one document: more than ${excess}. Only a complete List may be larger`
-    return { text: '', faults: [{ message, offset: 0 }] }
+    return { text: '', errors: [{ message, offset: 0 }] }
   }
   const text = part.text.includes('\r') ? part.text.replaceAll(/\r\n?/g, '\n') : part.text
   if (part.syntax !== 'yaml') {
@@ -54,23 +54,23 @@ function excessOf(part: TextPart): string | undefined {
 function parseYamlPart(text: string): ParsedPart {
   for (const [pattern, message] of REFUSED) {
     const offset = text.search(pattern)
-    if (offset >= 0) return { text, faults: [{ message, offset }] }
+    if (offset >= 0) return { text, errors: [{ message, offset }] }
   }
   const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text)
-  if ('faults' in read) return { text, faults: read.faults }
+  if ('errors' in read) return { text, errors: read.errors }
   return { text, value: read.outline.value, outline: () => read.outline, comments: read.comments }
 }
 
 function parseJsonPart(text: string): ParsedPart {
   try {
     const value = parseJson(text, { maxValues: MAX_DOCUMENT_VALUES })
-    let outline: Outline | undefined
-    return { text, value, outline: () => (outline ??= jsonOutline(text, value)), comments: [] }
+    let outline: SourceNode | undefined
+    return { text, value, outline: () => (outline ??= parseJsonNodes(text, value)), comments: [] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const [, at = 0, cause = ''] =
       /offset (\d+) .*?(: .*?)(?:, found ".*)?$/s.exec(thrown.message) ?? []
     const offset = Math.min(Number(at), text.trimEnd().length)
-    return { text, faults: [{ message: `JSON is not valid${cause}`, offset }] }
+    return { text, errors: [{ message: `JSON is not valid${cause}`, offset }] }
   }
 }

@@ -1,6 +1,6 @@
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
-import { type Outline, outlineOf } from './outline.ts'
 import { endOfMatch } from './parts.ts'
+import { createNode, type SourceNode } from './source-node.ts'
 
 const IN_STRING = /[^"\\\r\n]*/y
 const UNREMARKABLE = /[^"{}[\]#'&]*/y
@@ -41,25 +41,25 @@ function startsAnew(text: string, at: number): boolean {
 }
 
 /** Where the parts of a value stand in the JSON text that it was parsed from. */
-export function jsonOutline(text: string, root: JsonValue): Outline {
+export function parseJsonNodes(text: string, root: JsonValue): SourceNode {
   let at = 0
   const next = () => {
     at = endOfMatch(text, BETWEEN_VALUES, at) ?? at
     return at
   }
-  const read = (value: JsonValue): Outline => {
+  const read = (value: JsonValue): SourceNode => {
     const start = next()
     if (!Array.isArray(value) && !isJsonObject(value)) {
       at = endOfJson(text, start) ?? start
-      return outlineOf(value, start, at)
+      return createNode(value, start, at)
     }
     at++
     const children = Array.isArray(value) ? value.map(read) : readFields(value)
     at = next() + 1
-    return outlineOf(value, start, start, children)
+    return createNode(value, start, start, children)
   }
   const readFields = (object: JsonObject) => {
-    const fields = new Map<string, Outline>()
+    const fields = new Map<string, SourceNode>()
     while (text[next()] === '"') {
       const key = read('')
       const name = String(JSON.parse(text.slice(key.start, key.end)))

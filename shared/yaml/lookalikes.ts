@@ -1,9 +1,9 @@
 import { MAX_JSON_DEPTH } from '../limits/documents.ts'
-import { MAX_LISTED_FAULTS } from '../limits/review.ts'
-import { type LexedToken, type TextFault, tokensOf } from './survey.ts'
+import { MAX_LISTED_ERRORS } from '../limits/review.ts'
+import { type LexedToken, type TextError, tokensOf } from './survey.ts'
 
 /** A character that passes for another or for none, as web pages, chats and word processors bring them. */
-export interface Lookalike extends TextFault {
+export interface Lookalike extends TextError {
   written: string
   meant: string
 }
@@ -43,13 +43,13 @@ export function lookalikesIn(text: string): Lookalike[] {
   return found
 }
 
-/** One fault for each line that has lookalikes. */
-export function lookalikeFaults(text: string, found: readonly Lookalike[]): TextFault[] {
+/** One error for each line that has lookalikes. */
+export function lookalikeErrors(text: string, found: readonly Lookalike[]): TextError[] {
   return found
     .filter(
       ({ offset }, at) => at === 0 || text.slice(found[at - 1]?.offset, offset).includes('\n'),
     )
-    .slice(0, MAX_LISTED_FAULTS)
+    .slice(0, MAX_LISTED_ERRORS)
 }
 
 /** The text as it was meant. Every line keeps its number. */

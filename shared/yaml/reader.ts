@@ -17,11 +17,11 @@ import {
 import type { JsonValue } from '../json.ts'
 import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/documents.ts'
 import { doubleQuoted, ESCAPED_GAP } from './escapes.ts'
-import { listOutline, type Outline, OutlineFields, outlineOf } from './outline.ts'
 import { jsonOf, NotJson, resolve } from './scalars.ts'
+import { createListNode, createNode, type SourceNode, SourceNodeFields } from './source-node.ts'
 
 /** One thing that keeps a document from being JSON, and where. */
-export interface YamlFault {
+export interface YamlError {
   node: Node
   message: string
 }
@@ -57,23 +57,23 @@ export function problemsOf(document: Document, text: string): YAMLError[] {
 }
 
 /**
- * A document as the API server gets it from kubectl, counting what aliases multiply, and every fault of it. Whoever reads the value
- * looks at the faults first. `maxValues` bounds the values, aliases expanded.
+ * A document as the API server gets it from kubectl, counting what aliases multiply, and every error of it. Whoever reads the value
+ * looks at the errors first. `maxValues` bounds the values, aliases expanded.
  */
 export function readNodes(
   document: Document,
   maxValues: number,
-): { value: JsonValue; outline: Outline; faults: readonly YamlFault[] } {
+): { value: JsonValue; outline: SourceNode; errors: readonly YamlError[] } {
   const reader = new Reader(document, maxValues)
   const outline = reader.run()
-  return { value: outline.value, outline, faults: reader.faults }
+  return { value: outline.value, outline, errors: reader.errors }
 }
 
 /** Ends a document that has become too large. */
 class TooMuch extends NotJson {}
 
 class Reader {
-  readonly faults: YamlFault[] = []
+  readonly errors: YamlError[] = []
   readonly #document: Document
   readonly #maxValues: number
   #values = 0
@@ -84,23 +84,23 @@ class Reader {
     this.#maxValues = maxValues
   }
 
-  run(): Outline {
+  run(): SourceNode {
     try {
       return this.#read(this.#document.contents as Node | null, 1)
     } catch (thrown) {
-      return outlineOf(this.#note(thrown), 0, 0)
+      return createNode(this.#note(thrown), 0, 0)
     }
   }
 
-  /** A fault for what was thrown; null stands for what could not be read. */
+  /** An error for what was thrown; null stands for what could not be read. */
   #note(thrown: unknown): null {
     if (!(thrown instanceof NotJson)) throw thrown
-    this.faults.push({ node: thrown.node, message: thrown.message })
+    this.errors.push({ node: thrown.node, message: thrown.message })
     return null
   }
 
-  #read(node: Node | null, depth: number): Outline {
-    if (node === null) return outlineOf(null, 0, 0)
+  #read(node: Node | null, depth: number): SourceNode {
+    if (node === null) return createNode(null, 0, 0)
     if (++this.#values > this.#maxValues) {
       throw new TooMuch(node, `more than ${this.#maxValues} values in one document`)
     }
@@ -111,10 +111,10 @@ class Reader {
       return { ...anchored, start, end, anchored }
     }
     if (isMap(node)) return this.#map(node, depth).outline(start)
-    if (!isSeq(node)) return outlineOf(isScalar(node) ? this.#scalar(node) : null, start, end)
+    if (!isSeq(node)) return createNode(isScalar(node) ? this.#scalar(node) : null, start, end)
     // The items of a sequence are nodes: nobody has put anything else there.
     const items = node.items.map((item) => this.#read(item as Node | null, depth + 1))
-    return listOutline(items, start)
+    return createListNode(items, start)
   }
 
   #scalar(node: Scalar): JsonValue {
@@ -125,7 +125,7 @@ class Reader {
     }
   }
 
-  #alias(alias: Alias, depth: number): Outline {
+  #alias(alias: Alias, depth: number): SourceNode {
     if (++this.#aliases > MAX_YAML_ALIASES) {
       throw new TooMuch(alias, `more than ${MAX_YAML_ALIASES} aliases expanded in one document`)
     }
@@ -133,7 +133,7 @@ class Reader {
     if (target === undefined) {
       const message =
         'this alias has no anchor before it: a value that starts with * must be quoted'
-      return outlineOf(this.#note(new NotJson(alias, message)), 0, 0)
+      return createNode(this.#note(new NotJson(alias, message)), 0, 0)
     }
     if ((alias.range?.[0] ?? 0) < (target.range?.[1] ?? 0)) {
       throw new TooMuch(alias, 'aliases form a cycle: this one is inside its own anchor')
@@ -142,15 +142,15 @@ class Reader {
   }
 
   /** Against the YAML specification, kubectl lets a merge overwrite the keys that stand before it. */
-  #map(map: YAMLMap, depth: number): OutlineFields {
-    const fields = new OutlineFields()
+  #map(map: YAMLMap, depth: number): SourceNodeFields {
+    const fields = new SourceNodeFields()
     const written = new Set<string>()
     for (const { key, value } of map.items as Pair<Node | null, Node | null>[]) {
-      const before = this.faults.length
+      const before = this.errors.length
       const [start = 0, end = 0] = key?.range ?? []
-      const read = value === null ? outlineOf(null, start, start) : this.#read(value, depth + 1)
+      const read = value === null ? createNode(null, start, start) : this.#read(value, depth + 1)
       if (!isMergeKey(key)) fields.set(this.#name(key ?? map, written), read, start, end)
-      else if (this.faults.length === before) this.#merge(key, read, fields)
+      else if (this.errors.length === before) this.#merge(key, read, fields)
     }
     return fields
   }
@@ -166,7 +166,7 @@ class Reader {
   }
 
   /** A merge key names one map, or several of which the first wins. */
-  #merge(key: Node, value: Outline, into: OutlineFields): void {
+  #merge(key: Node, value: SourceNode, into: SourceNodeFields): void {
     const named = Array.isArray(value.children) ? value.children : [value]
     const maps = named.map(({ children }) => children)
     if (!maps.every((map) => map instanceof Map)) {

@@ -2,7 +2,7 @@ import { CST, Lexer } from 'yaml'
 import { MAX_DOCUMENT_TOKENS, PUNCTUATION_TOKENS } from '../limits/inputs.ts'
 import { hasJsonOnlyEscape } from './escapes.ts'
 
-export interface TextFault {
+export interface TextError {
   message: string
   offset: number
 }
@@ -55,7 +55,7 @@ const REFUSALS: Readonly<Record<string, [(token: LexedToken) => boolean, string]
 const MARKERS = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]
 
 /** Where a document's comments start, or why it should not be parsed. Lexing takes little memory. */
-export function survey(text: string): number[] | TextFault {
+export function survey(text: string): number[] | TextError {
   const comments: number[] = []
   let count = 0
   let hasEnded = false

@@ -1,5 +1,5 @@
 import type { YAMLError } from 'yaml'
-import { MAX_LISTED_FAULTS } from '../limits/review.ts'
+import { MAX_LISTED_ERRORS } from '../limits/review.ts'
 
 /**
  * The offsets of the tabs that indent lines with syntax errors, one for each line. The parser loses
@@ -8,7 +8,7 @@ import { MAX_LISTED_FAULTS } from '../limits/review.ts'
 export function indentingTabs(text: string, errors: readonly YAMLError[]): number[] {
   const tabs = new Set<number>()
   const indent = / *\t/y
-  for (const { pos } of errors.slice(0, MAX_LISTED_FAULTS)) {
+  for (const { pos } of errors.slice(0, MAX_LISTED_ERRORS)) {
     indent.lastIndex = text.lastIndexOf('\n', pos[0]) + 1
     if (indent.test(text)) tabs.add(indent.lastIndex - 1)
   }

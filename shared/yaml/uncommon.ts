@@ -1,10 +1,10 @@
 import type { ErrorCode, YAMLError } from 'yaml'
 import { MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
-import { MAX_LISTED_FAULTS } from '../limits/review.ts'
+import { MAX_LISTED_ERRORS } from '../limits/review.ts'
 import { lookalikesIn } from './lookalikes.ts'
-import { type Outline, outlineOf } from './outline.ts'
 import { parseNodes, problemsOf, readNodes } from './reader.ts'
-import { survey, TAB_INDENTATION, type TextFault, UNRENDERED_TEMPLATE } from './survey.ts'
+import { createNode, type SourceNode } from './source-node.ts'
+import { survey, TAB_INDENTATION, type TextError, UNRENDERED_TEMPLATE } from './survey.ts'
 
 const HELM_ACTION = /\{\{(?:- |\s*(?:\$?\.(?:Values|Release|Chart)|include|template|toYaml)\b)/
 const TOO_DEEP = 'the document is nested too deeply'
@@ -22,28 +22,28 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 /** Reads any one document with the library, or says what is wrong with it. */
 export function readUncommonYaml(
   text: string,
-): { outline: Outline; comments: readonly number[] } | { faults: readonly TextFault[] } {
+): { outline: SourceNode; comments: readonly number[] } | { errors: readonly TextError[] } {
   try {
     const comments = survey(text)
-    if (!Array.isArray(comments)) return { faults: [comments] }
+    if (!Array.isArray(comments)) return { errors: [comments] }
     const [document] = parseNodes(text)
-    if (document === undefined) return { outline: outlineOf(null, 0, 0), comments }
+    if (document === undefined) return { outline: createNode(null, 0, 0), comments }
     // Later syntax errors mostly follow from the first.
     const [problem] = problemsOf(document, text)
-    if (problem !== undefined) return { faults: [syntaxFault(problem, text)] }
-    const { outline, faults } = readNodes(document, MAX_DOCUMENT_VALUES)
-    if (faults.length === 0) return { outline, comments }
-    const listed = faults.slice(0, MAX_LISTED_FAULTS)
+    if (problem !== undefined) return { errors: [syntaxError(problem, text)] }
+    const { outline, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
+    if (errors.length === 0) return { outline, comments }
+    const listed = errors.slice(0, MAX_LISTED_ERRORS)
     return {
-      faults: listed.map(({ message, node }) => ({ message, offset: node.range?.[0] ?? 0 })),
+      errors: listed.map(({ message, node }) => ({ message, offset: node.range?.[0] ?? 0 })),
     }
   } catch {
     // Each engine has its own error for an exhausted stack.
-    return { faults: [{ message: TOO_DEEP, offset: 0 }] }
+    return { errors: [{ message: TOO_DEEP, offset: 0 }] }
   }
 }
 
-function syntaxFault({ code, message, pos }: YAMLError, text: string): TextFault {
+function syntaxError({ code, message, pos }: YAMLError, text: string): TextError {
   const offset = Math.min(pos[0], text.trimEnd().length)
   const start = text.lastIndexOf('\n', offset - 1) + 1
   const line = text.slice(start, text.indexOf('\n', offset))

@@ -1,12 +1,12 @@
 import { admissionRows } from './admission.ts'
 import { benchBeside } from './beside.ts'
 import { celReport, printCel } from './cel.ts'
-import { growthFault, growthRows } from './growth.ts'
+import { growthError, growthRows } from './growth.ts'
 import { print } from './measure.ts'
 import { benchPeers } from './peers/peers.ts'
 import { printRegex, regexReport } from './regex.ts'
 import { printScan } from './scan.ts'
-import { signatureFault, signatureRows } from './signature.ts'
+import { signatureError, signatureRows } from './signature.ts'
 
 // Speed as ratios within one run; absolute figures depend on the machine and on what else it does. Exit 1 when a target is missed.
 console.log(`Node ${process.versions.node}`)
@@ -21,9 +21,9 @@ async function benchAlone(): Promise<void> {
   print('Admission by policies and containers, CPU for one sealed review', growth)
   const signatures = await signatureRows()
   print('Signatures, CPU for one', signatures)
-  for (const fault of [growthFault(growth), signatureFault(signatures)]) {
-    if (fault === undefined) continue
-    console.log(`  missed: ${fault}`)
+  for (const error of [growthError(growth), signatureError(signatures)]) {
+    if (error === undefined) continue
+    console.log(`  missed: ${error}`)
     process.exitCode = 1
   }
   if (!printCel(await celReport())) process.exitCode = 1

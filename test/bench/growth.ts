@@ -69,7 +69,7 @@ export async function growthRows(): Promise<Row[]> {
 }
 
 /** Describes the first missed target, if any. */
-export function growthFault(rows: readonly Row[]): string | undefined {
+export function growthError(rows: readonly Row[]): string | undefined {
   const cpuOf = (policies: number, containers: number) =>
     rows.find(({ name }) => name === `validate: ${policies} policies, ${containers} containers`)
   const target = cpuOf(TARGET.policies, TARGET.containers)

@@ -32,7 +32,7 @@ export async function signatureRows(): Promise<Row[]> {
 }
 
 /** Why the row of a keyless verification misses its target, or undefined. */
-export function signatureFault(rows: readonly Row[]): string | undefined {
+export function signatureError(rows: readonly Row[]): string | undefined {
   const slow = rows.find(({ name, ratio }) => isWarm(name) && ratio > KEYLESS_TARGET)
   return slow && `${slow.name}: more than ×${KEYLESS_TARGET}`
 }

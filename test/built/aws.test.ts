@@ -49,7 +49,7 @@ function awsWith(object: () => Response) {
     const text = await new Response(body).text()
     const request = { method, host, path: pathname + search, headers, body: text }
     const signed = checkSignature(request, KEYS, { service, now: Date.now() })
-    if ('fault' in signed) return Response.json({ __type: signed.fault }, { status: 400 })
+    if ('error' in signed) return Response.json({ __type: signed.error }, { status: 400 })
     calls.add(service)
     if (service === 's3') return object()
     const token = { authorizationToken: btoa('AWS:token'), expiresAt: Date.now() / 1000 + 43_200 }

@@ -54,11 +54,11 @@ describe.each([
 
   test('every call is one of the overload that it stands for', async () => {
     for (const { id, expression, policy } of rows) {
-      const { policies, faults } = await load([policy], { defaultNamespace: 'shop' })
+      const { policies, errors } = await load([policy], { defaultNamespace: 'shop' })
       const isCalled = JSON.stringify(policies).includes(`"overloads":["${id}"`)
       expect
-        .soft({ faults, isCalled }, `${id}: ${expression}`)
-        .toEqual({ faults: [], isCalled: true })
+        .soft({ errors, isCalled }, `${id}: ${expression}`)
+        .toEqual({ errors: [], isCalled: true })
     }
   })
 
@@ -74,7 +74,7 @@ describe.each([
           new URL(url).host === HTTP_HOST ? Response.json({}) : registries.fetch(url, init),
         runtime,
       })
-      if (!('cluster' in made)) throw new TypeError(JSON.stringify(made.faults))
+      if (!('cluster' in made)) throw new TypeError(JSON.stringify(made.errors))
       cluster = made.cluster
     })
     afterAll(() => cluster?.close())

@@ -72,7 +72,7 @@ async function reported(
     trustedRoot,
     runtime,
   })
-  if (!('cluster' in made)) throw new TypeError(JSON.stringify(made.faults))
+  if (!('cluster' in made)) throw new TypeError(JSON.stringify(made.errors))
   onTestFinished(made.cluster.close)
   for (const object of resources) await made.cluster.create({ operation: 'CREATE', object })
   const reports = await made.cluster.reports((some) =>

@@ -18,7 +18,7 @@ const validate = formats
   .default(new Ajv2020({ strict: false, allErrors: true, unicodeRegExp: false }))
   .compile(JSON.parse(readFileSync(path.join(ROOT, SCHEMA), 'utf8')))
 
-function faultsOf(sarif: string) {
+function errorsOf(sarif: string) {
   return validate(JSON.parse(sarif)) ? [] : validate.errors
 }
 
@@ -28,12 +28,12 @@ test.each([
   ['several fields', () => sample(pod('a', '    - {name: b, image: "b:latest"}'), NO_LATEST)],
   ['odd names', async () => tainted(await mixed(), '\0\ud800 %<é>:[{0}](x)\n')],
 ])('the SARIF of a scan with %s fits the schema', async (_, scan) => {
-  expect(faultsOf(await rendered('sarif', await scan()))).toEqual([])
+  expect(errorsOf(await rendered('sarif', await scan()))).toEqual([])
 })
 
 test.each([
   ['"startLine":9', '"startLine":0'],
   ['"uri":"shop/', '"uri":"my shop/'],
 ])('the schema notices if %s becomes %s', async (right, wrong) => {
-  expect(faultsOf((await rendered('sarif', await mixed())).replace(right, wrong))).toHaveLength(1)
+  expect(errorsOf((await rendered('sarif', await mixed())).replace(right, wrong))).toHaveLength(1)
 })

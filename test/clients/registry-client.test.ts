@@ -150,7 +150,7 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     test('behind the redirect of GHCR, the fallback tag that cosign wrote decides', async () => {
       const website = await startRegistry()
       onTestFinished(() => website.close())
-      website.faults.add({ kind: 'status', status: 429 })
+      website.errors.add({ kind: 'status', status: 429 })
       const page = `${website.url}/-/v2/packages/container/package/app%2Freferrers%2Fsha256`
       const proxy = await serveProxy(workspace, host, (path) =>
         path.includes('/referrers/') ? page : undefined,

@@ -27,11 +27,11 @@ async function scanAfter(producer: string, args: string) {
   const script = `${producer} | "$NODE" "$ROOT/dist/cli/countersign.mjs" scan -o json ${args}`
   const env = { NODE: process.execPath, ROOT }
   const { code, stdout } = await workspace.run('bash', ['-c', script], { env })
-  const { objects, faults }: ScanReport = JSON.parse(stdout)
+  const { objects, faults: errors }: ScanReport = JSON.parse(stdout)
   const failed = objects
     .filter(({ verdict }) => verdict === 'fail')
     .map(({ name, template }) => template ?? name)
-  return { code, failed, faults: faults.map(({ message }) => message) }
+  return { code, failed, errors: errors.map(({ message }) => message) }
 }
 
 describe.skipIf(['helm', 'kustomize', 'kubectl'].some(isMissing))('scan after a renderer', () => {
@@ -45,19 +45,19 @@ describe.skipIf(['helm', 'kustomize', 'kubectl'].some(isMissing))('scan after a 
     ['kubectl kustomize prod', 'immutable', ['prod-app']],
   ])('"%s" against %s fails %j', async (producer, policy, failed) => {
     const code = failed.length > 0 ? 1 : 0
-    expect(await scanAfter(producer, `- -p ${policy}.yaml`)).toEqual({ code, failed, faults: [] })
+    expect(await scanAfter(producer, `- -p ${policy}.yaml`)).toEqual({ code, failed, errors: [] })
   })
 
   test.each(['helm template shop ./gone', 'kustomize build ./gone'])(
     'a failed "%s" is no pass',
     async (producer) => {
-      const expected = { code: 2, faults: ['STDIN is empty'] }
+      const expected = { code: 2, errors: ['STDIN is empty'] }
       expect(await scanAfter(producer, '- base -p immutable.yaml')).toMatchObject(expected)
     },
   )
 
   test('a chart that is not rendered is one fault', async () => {
-    const { faults } = await scanAfter(`${CHART}; true`, 'web base -p immutable.yaml')
-    expect(faults).toEqual([expect.stringContaining('helm template web |')])
+    const { errors } = await scanAfter(`${CHART}; true`, 'web base -p immutable.yaml')
+    expect(errors).toEqual([expect.stringContaining('helm template web |')])
   })
 })

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { HookCall } from '#shared/apiserver/answerer.ts'
+import type { HookCall } from '#shared/apiserver/webhook-client.ts'
 import { Random } from '#test/generator/random.ts'
 import { SCENARIOS } from '#test/shared/apiserver/scenarios/all.ts'
 import {

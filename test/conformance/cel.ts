@@ -86,7 +86,7 @@ function read<T>(casesDir: string, file: string): T {
 
 // --- the API server's environment
 
-/** Expressions run by the API server's environment: phase, type, first fault, value, cost. */
+/** Expressions run by the API server's environment: phase, type, first error, value, cost. */
 export async function runCelKubernetes(casesDir: string): Promise<SuiteResult> {
   const { cases, inputs } = read<{ cases: KubernetesCase[]; inputs: JsonValue[] }>(
     casesDir,
@@ -174,6 +174,6 @@ function recordText(record: CelRecord, expect: Expected): string {
  * differently.
  */
 function checkText(error = ''): string {
-  const [fault = ''] = error.split('\n')
-  return `check ${fault.replace(/(invalid (?:ip|cidr) argument).*/, '$1')}`
+  const [problem = ''] = error.split('\n')
+  return `check ${problem.replace(/(invalid (?:ip|cidr) argument).*/, '$1')}`
 }

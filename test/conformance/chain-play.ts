@@ -1,7 +1,7 @@
-import type { Answerer } from '#shared/apiserver/answerer.ts'
-import { scriptedAnswerer, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { parseJson, stringifyJson } from '#shared/json.ts'
 import { Random } from '#test/generator/random.ts'
 
@@ -18,7 +18,7 @@ export async function playCase(recorded: Recorded): Promise<ChainResult> {
     object,
   }))
   const loaded = await loadChain({ objects, isComplete: true })
-  if (!loaded.ok) throw new Error(loaded.faults.map(({ message }) => message).join('; '))
+  if (!loaded.ok) throw new Error(loaded.errors.map(({ message }) => message).join('; '))
   const random = new Random(1)
   const ports = { answer: network(answers), startedAt: 1e12, random: () => random.next() }
   return loaded.chain.admit(requestOf(request), ports)
@@ -43,9 +43,9 @@ function requestOf({ query = {}, object, options, ...request }: Recorded) {
 }
 
 /** The hosts of the recording. Its answers go by path, which several webhooks may share. */
-function network(answers: Recorded): Answerer {
+function network(answers: Recorded): WebhookClient {
   const scripts = Object.entries(answers).map(([path, script]) => [path, [script].flat()])
-  const server = scriptedAnswerer({ ...Object.fromEntries(scripts), '*': [{}] })
+  const server = createScriptedClient({ ...Object.fromEntries(scripts), '*': [{}] })
   return async (call) => {
     const { hostname, pathname } = new URL(call.url)
     const error = connectionError(hostname, call)

@@ -81,7 +81,7 @@ async function runRecords(
       (each) => stringAt(each, 'spec', 'names', 'kind') === record.kind,
     )
     const got = await observed(record, definition ? [definition] : []).catch((error) => ({
-      fault: `${error}`,
+      error: `${error}`,
     }))
     const changes = changesBetween(expected(record), got)
     const side = (key: 'before' | 'after') =>
@@ -132,8 +132,8 @@ async function observed(record: Recorded, definitions: JsonObject[]): Promise<Js
 }
 
 function manifestIn(text: string): JsonObject {
-  const { objects, faults } = readObjects('manifest', text)
-  if (faults[0]) throw new Error(faults[0].message)
+  const { objects, errors } = readObjects('manifest', text)
+  if (errors[0]) throw new Error(errors[0].message)
   return objectAt(objects[0]?.object)
 }
 

@@ -160,12 +160,12 @@ export class Replay {
       runtime: this.#runtime,
     })
     this.#existing = [...stored]
-    this.#refused = made.faults.length > 0
+    this.#refused = made.errors.length > 0
     if ('cluster' in made) this.#cluster = made.cluster
     this.#tally.record(
       id,
       'accepted',
-      made.faults.map(({ path: where, message }) => `${where}: ${message}`).join('; ') ||
+      made.errors.map(({ path: where, message }) => `${where}: ${message}`).join('; ') ||
         'accepted',
     )
   }
@@ -229,14 +229,14 @@ export class Replay {
   async #refuse(id: string, stderr: string): Promise<void> {
     const [object] = this.#documents('policy.yaml')
     const file = { name: 'policy.yaml', text: stringifyJson(object ?? {}) }
-    const { faults } = await createCluster({
+    const { errors } = await createCluster({
       files: [file],
       namespace: NAMESPACE,
       fetch: this.#material.registries.fetch,
       runtime: this.#runtime,
       trustedRoot: this.#material.trustedRoot,
     })
-    const reasons = faults.map(({ path: where, message }) => `${where}: ${message}`).join(', ')
+    const reasons = errors.map(({ path: where, message }) => `${where}: ${message}`).join(', ')
     const got = `The ${textAt(object, 'kind')} "${textAt(object, 'metadata', 'name')}" is invalid: ${reasons}`
     this.#tally.record(id, stderr.trim(), got)
   }

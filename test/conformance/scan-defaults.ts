@@ -19,7 +19,7 @@ export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
     let shown: JsonValue = null
     const witness: ImageJudge = {
       policies: [],
-      faults: [],
+      errors: [],
       async judge({ request }) {
         shown = request.object
         return { judgements: [] }

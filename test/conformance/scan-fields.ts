@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type PolicyPrograms, programsOf } from '#shared/apiserver/policies/compile.ts'
 import { type JsonObject, parseJson } from '#shared/json.ts'
-import { faultyFields } from '#shared/scan/blame/fields.ts'
+import { findFailingFields } from '#shared/scan/blame/fields.ts'
 import { asWritten } from '#shared/scan/blame/written.ts'
 import { fieldText } from '#shared/scan/names.ts'
 import {
   creationOf,
-  faultText,
+  describeFailingField,
   holds,
   MINOR,
   programsFor,
@@ -64,32 +64,36 @@ function libraryCase({ id, object, policy, params, paths }: Recorded, library: R
   const programs = programsOf(library.policies[policy], MINOR)
   const creation = (manifest: JsonObject) => creationOf(manifest, library.params[params])
   const input = creation(object)
-  const faults: string[] = []
+  const errors: string[] = []
   const fields = programs.validations.flatMap((_, index) => {
-    const own = asWritten(faultyFields({ programs, index, input }), input.request.object!, object)
-    if (own.length > 0 && holds(programs, index, input)) faults.push('blames-a-pass')
+    const own = asWritten(
+      findFailingFields({ programs, index, input }),
+      input.request.object!,
+      object,
+    )
+    if (own.length > 0 && holds(programs, index, input)) errors.push('blames-a-pass')
     const isFixed = own.length > 0 && own.every(({ fix }) => fix)
     if (isFixed && !holds(programs, index, creation(withFixes(object, own))))
-      faults.push('fails-after-fix')
+      errors.push('fails-after-fix')
     return own
   })
   const { fix = [], review = [] } = paths ?? {}
   const theirs: string[] = [...fix.map(({ path }: Recorded) => path), ...review]
   const ours = fields.map(({ path }) => fieldText(path))
-  if (theirs.length === 0) return [id, [], faults]
-  if (ours.length === 0) faults.push('no-field')
-  faults.push(...ours.filter((path) => !theirs.some((each) => isWithin(path, each))))
+  if (theirs.length === 0) return [id, [], errors]
+  if (ours.length === 0) errors.push('no-field')
+  errors.push(...ours.filter((path) => !theirs.some((each) => isWithin(path, each))))
   for (const item of theirs.flatMap((path) => /^.*\]/.exec(path) ?? [])) {
-    if (!ours.some((path) => isWithin(path, item))) faults.push(`misses:${item}`)
+    if (!ours.some((path) => isWithin(path, item))) errors.push(`misses:${item}`)
   }
   for (const hint of fix) {
     const value = hint.path
       .split(/[.[\]]+/)
       .reduce((at: Recorded, key: string) => at?.[key], object)
-    const isGiven = fields.map(faultText).includes(hintText(hint))
-    if (!isGiven && `${value}` !== hint.value) faults.push(`misses:${hintText(hint)}`)
+    const isGiven = fields.map(describeFailingField).includes(hintText(hint))
+    if (!isGiven && `${value}` !== hint.value) errors.push(`misses:${hintText(hint)}`)
   }
-  return [id, [], faults]
+  return [id, [], errors]
 }
 
 function isWithin(path: string, parent: string): boolean {
@@ -105,8 +109,8 @@ function rawFields(programs: PolicyPrograms, object: JsonObject): string[] {
   const blank = creationOf({}, { settings: { minReplicas: 2 } })
   const input = { ...blank, request: { ...blank.request, object } }
   return programs.validations
-    .flatMap((_, index) => faultyFields({ programs, index, input }))
-    .map(faultText)
+    .flatMap((_, index) => findFailingFields({ programs, index, input }))
+    .map(describeFailingField)
 }
 
 function planCase({

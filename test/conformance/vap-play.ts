@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
 import { parseJson } from '#shared/json.ts'
@@ -21,7 +21,7 @@ export async function chainOf(objects: readonly Recorded[]): Promise<AdmissionCh
     objects: objects.map((object) => ({ object })),
     isComplete: true,
   })
-  if (!loaded.ok) throw new Error(loaded.faults.map(({ message }) => message).join('; '))
+  if (!loaded.ok) throw new Error(loaded.errors.map(({ message }) => message).join('; '))
   return loaded.chain
 }
 
@@ -32,7 +32,7 @@ export function send(chain: AdmissionChain, request: Recorded): Promise<ChainRes
     request.resource ?? chain.cluster.catalog.resourceOf(object.apiVersion, object.kind)?.gvr
   const authenticated = { ...user, groups: [...user.groups, 'system:authenticated'] }
   // This number makes generated names end in `xxxxx`, as the recordings have them.
-  const ports = { answer: scriptedAnswerer({}), startedAt: STARTED_AT, random: () => 0.68 }
+  const ports = { answer: createScriptedClient({}), startedAt: STARTED_AT, random: () => 0.68 }
   return chain.admit({ operation: 'CREATE', ...request, resource, user: authenticated }, ports)
 }
 

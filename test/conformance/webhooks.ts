@@ -50,9 +50,9 @@ export async function runWebhooks(casesDir: string): Promise<SuiteResult> {
   for (const folder of foldersWith(dir, 'webhooks.yaml')) {
     const read = (file: string) => readFileSync(path.join(dir, folder, file), 'utf8')
     const files = [{ name: 'policy.yaml', text: read('policy.yaml') }]
-    const { policies, faults } = await loadPolicies(files)
-    tally.record(`${folder}: policy`, '[]', JSON.stringify(faults))
-    const { mutating, validating, faults: wrong } = await generateWebhooks(policies, KYVERNO)
+    const { policies, errors } = await loadPolicies(files)
+    tally.record(`${folder}: policy`, '[]', JSON.stringify(errors))
+    const { mutating, validating, errors: wrong } = await generateWebhooks(policies, KYVERNO)
     tally.record(`${folder}: rules of the API server`, '[]', JSON.stringify(wrong))
     for (const expected of parseYaml(read('webhooks.yaml'))) {
       const kind = isJsonObject(expected) ? String(expected.kind) : 'document'

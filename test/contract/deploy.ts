@@ -31,14 +31,14 @@ export interface Served {
   close(): Promise<void>
 }
 
-/** A deployment of documents that must load without a fault, in a config of one cluster with these members. */
+/** A deployment of documents that must load without an error, in a config of one cluster with these members. */
 export async function deploymentOf(
   documents: readonly object[],
   members: object = {},
   cluster: object = {},
 ): Promise<Deployment> {
-  const { policies, faults } = await load(documents)
-  if (faults.length > 0) throw new TypeError(JSON.stringify(faults))
+  const { policies, errors } = await load(documents)
+  if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
   const config = parseConfig({
     policies: 'policies',
     endpoint: 'https://admission.example.com',

@@ -32,8 +32,8 @@ interface Expectation {
   note?: string
   /** Members that `status.autogen` of the first policy has. */
   autogen?: JsonObject
-  /** `path: message` of every fault; nothing else is played then. */
-  faults?: string[]
+  /** `path: message` of every error; nothing else is played then. */
+  errors?: string[]
   requests?: {
     create: string
     operation?: 'CREATE' | 'UPDATE'
@@ -167,14 +167,14 @@ function describeFixture(name: string, runtime: Runtime): void {
       trustedRoot: JSON.stringify(sigstore.trustedRoot()),
       runtime,
     })
-    const faults = made.faults.map(({ path: where, message }) => `${where}: ${message}`)
-    expect(faults).toEqual(expected.faults ?? [])
+    const errors = made.errors.map(({ path: where, message }) => `${where}: ${message}`)
+    expect(errors).toEqual(expected.errors ?? [])
     cluster = 'cluster' in made ? made.cluster : undefined
   })
   afterAll(() => cluster?.close())
 
   test('loads, or is refused, as expected', () => {
-    expect(cluster === undefined).toBe(expected.faults !== undefined)
+    expect(cluster === undefined).toBe(expected.errors !== undefined)
   })
 
   const withAutogen = expected.autogen === undefined ? [] : [expected.autogen]

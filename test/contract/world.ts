@@ -63,7 +63,7 @@ export async function createUnbuiltWorld(
     kmsRegion: 'eu-central-1',
     ...(config.vault && { kmsVault: config.vault }),
   })
-  if (policies.faults.length > 0) throw new TypeError(JSON.stringify(policies.faults))
+  if (policies.errors.length > 0) throw new TypeError(JSON.stringify(policies.errors))
   const deployment = await createDeployment(
     configOf(registry.host, outcomeKey, config),
     policies.policies,
@@ -76,7 +76,7 @@ export async function createUnbuiltWorld(
   await signImage({ url: registry.url, repository: 'signed' }, image, [signer], 'tag')
   const built = await pushBuilt(registry, signer, 'built', 'tag')
   const homemade = await pushBuilt(registry, signer, 'homemade', 'dsse')
-  registry.faults.add({ kind: 'stall' }, { on: /\/v2\/stalled\// })
+  registry.errors.add({ kind: 'stall' }, { on: /\/v2\/stalled\// })
   return {
     deployment,
     registry,

@@ -3,10 +3,10 @@ import { InFlightReviews } from '#functions/middleware/concurrency.ts'
 import type { App } from '#functions/middleware/http.ts'
 import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
-import { createIsolate } from '#shared/engine/isolate.ts'
+import { createInstanceState } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
 
-export interface AppOptions extends Omit<Services, 'isolate' | 'inFlight'> {
+export interface AppOptions extends Omit<Services, 'instance' | 'inFlight'> {
   /** A webhook is mounted for each of its phases. */
   engine: Partial<Engine>
   inFlight?: InFlightReviews
@@ -15,7 +15,7 @@ export interface AppOptions extends Omit<Services, 'isolate' | 'inFlight'> {
 /** The real webhooks and middleware around an engine of the test's choice. */
 export function appWithEngine({ engine: { mutate, validate }, ...options }: AppOptions): App {
   const { now, inFlight = new InFlightReviews(now) } = options
-  const isolate = createIsolate({
+  const instance = createInstanceState({
     policies: [],
     live: () => Promise.reject(new Error('the engine of the test is used instead')),
     outcomes: { onMissing: 'deny', lifetimeMs: 0 },
@@ -25,5 +25,5 @@ export function appWithEngine({ engine: { mutate, validate }, ...options }: AppO
     ...(mutate && { mutate: (services) => createMutateApp(services, mutate) }),
     ...(validate && { validate: (services) => createValidateApp(services, validate) }),
   }
-  return mountPhases({ ...options, isolate, inFlight }, phases)
+  return mountPhases({ ...options, instance, inFlight }, phases)
 }

@@ -1,7 +1,7 @@
 import { type KeyObject, randomBytes, verify } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
 import { answer, type RegistryReply } from '#cli/emulators/registry/answer.ts'
-import { RegistryFaults } from '#cli/emulators/registry/faults.ts'
+import { InjectedFailures } from '#cli/emulators/registry/failures.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
@@ -34,7 +34,7 @@ export interface CloudEmulator {
   readonly url: string
   readonly logins: CloudLogins
   /** Matched against strings such as `POST oauth2.googleapis.com/token`. */
-  readonly faults: RegistryFaults
+  readonly errors: InjectedFailures
   readonly requests: RecordedRequest[]
   close(): Promise<void>
 }
@@ -70,7 +70,7 @@ export async function startClouds(
     azure: secret('azure'),
     acr: secret('acr'),
   }
-  const faults = new RegistryFaults()
+  const errors = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const server = createServer(async (request, response) => {
     const body = (await bodyOf(request)).toString('utf8')
@@ -78,15 +78,15 @@ export async function startClouds(
     const host = String(headers['x-forwarded-host'])
     requests.push({ method, url: `${host}${url}`, headers, body })
     const { pathname } = new URL(url, 'http://cloud')
-    const fault = faults.strike(`${method} ${host}${pathname}`)
+    const error = errors.strike(`${method} ${host}${pathname}`)
     const call = { host, pathname, headers, body }
     const reply = () => toReply(method, handle(call, { accounts, logins, now }))
-    answer(response, method, url, reply, fault)
+    answer(response, method, url, reply, error)
   })
   return {
     url: `http://127.0.0.1:${await listenLocally(server)}`,
     logins,
-    faults,
+    errors,
     requests,
     close: () => closeServer(server),
   }
@@ -112,7 +112,7 @@ function ecr(call: Call, { accounts, logins, now }: Setup): Answer {
   const service = isPublic ? 'ecr-public' : 'ecr'
   const request = { ...call, method: 'POST', path: '/' }
   const signed = checkSignature(request, accounts.aws, { service, now: Date.now() })
-  if ('fault' in signed) return refuse(signed.fault)
+  if ('error' in signed) return refuse(signed.error)
   if (!call.host.includes(`.${signed.region}.`)) return refuse('InvalidSignatureException')
   const authorizationToken = Buffer.from(`AWS:${logins.ecr}`).toString('base64')
   const data = { authorizationToken, expiresAt: now() / 1000 + 43_200 }

@@ -5,8 +5,8 @@ import { closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { ClusterStore, hasLabels, identityOf, RESOURCES } from './cluster-store.ts'
 
-/** A fault to inject into the API server's responses. */
-export type ClusterFault =
+/** An error to inject into the API server's responses. */
+export type ClusterError =
   /** Never responds. */
   | 'silence'
   | 'endless body'
@@ -29,8 +29,8 @@ export interface LocalClusterApi {
   token: string
   /** Method and path with query of every request, in order. */
   requests: string[]
-  /** Injected faults by path prefix. */
-  faults: Map<string, ClusterFault>
+  /** Injected errors by path prefix. */
+  errors: Map<string, ClusterError>
   /** Creates or replaces an object. */
   put(object: JsonObject): void
   remove(object: JsonObject): void
@@ -51,7 +51,7 @@ export async function startClusterApi(
     store,
     token: crypto.randomUUID(),
     requests: [],
-    faults: new Map(),
+    errors: new Map(),
   }
   const server = createServer(certificates, (request, response) => answer(state, request, response))
   return {
@@ -59,7 +59,7 @@ export async function startClusterApi(
     ca: certificates.ca,
     token: state.token,
     requests: state.requests,
-    faults: state.faults,
+    errors: state.errors,
     put: (object) => store.put(object),
     remove: (object) => store.remove(object),
     close: () => closeServer(server),
@@ -70,15 +70,15 @@ interface State {
   store: ClusterStore
   token: string
   requests: string[]
-  faults: Map<string, ClusterFault>
+  errors: Map<string, ClusterError>
 }
 
 function answer(state: State, request: IncomingMessage, response: ServerResponse): void {
   const url = new URL(request.url ?? '/', 'https://localhost')
   state.requests.push(`${request.method} ${url.pathname}${url.search}`)
-  const fault = [...state.faults].find(([start]) => url.pathname.startsWith(start))?.[1]
-  if (fault === undefined) send(response, replyTo(state, request, url))
-  else misbehave(fault, response)
+  const error = [...state.errors].find(([start]) => url.pathname.startsWith(start))?.[1]
+  if (error === undefined) send(response, replyTo(state, request, url))
+  else misbehave(error, response)
 }
 
 interface Reply {
@@ -129,14 +129,14 @@ function failure(code: number, reason: string, details?: JsonObject): Reply {
   return { status: code, body: details === undefined ? body : { ...body, details } }
 }
 
-function misbehave(fault: ClusterFault, response: ServerResponse): void {
-  if (typeof fault === 'object') send(response, failure(fault.status, 'Unknown'))
-  else if (fault === 'endless body') sendForever(response)
-  else if (fault === 'cut') response.destroy()
-  else if (fault === 'redirect') {
+function misbehave(error: ClusterError, response: ServerResponse): void {
+  if (typeof error === 'object') send(response, failure(error.status, 'Unknown'))
+  else if (error === 'endless body') sendForever(response)
+  else if (error === 'cut') response.destroy()
+  else if (error === 'redirect') {
     response.writeHead(302, { location: '/elsewhere' })
     response.end()
-  } else if (fault !== 'silence') send(response, WRONG[fault])
+  } else if (error !== 'silence') send(response, WRONG[error])
 }
 
 const WRONG: Readonly<Record<'malformed JSON' | 'html' | 'another object', Reply>> = {

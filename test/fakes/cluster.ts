@@ -12,7 +12,7 @@ import { createDeployment } from '#functions/deployment/create.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { PolicyFile } from '#shared/policy/document/options.ts'
-import type { PolicyFault } from '#shared/policy/types.ts'
+import type { PolicyError } from '#shared/policy/types.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { RESOURCES } from './cluster-store.ts'
@@ -52,10 +52,10 @@ export interface Cluster {
   close(): Promise<void>
 }
 
-/** A cluster with both functions behind TLS, or the faults of its policies. */
+/** A cluster with both functions behind TLS, or the errors of its policies. */
 export async function createCluster(
   options: ClusterOptions,
-): Promise<{ cluster: Cluster; faults: [] } | { faults: readonly PolicyFault[] }> {
+): Promise<{ cluster: Cluster; errors: [] } | { errors: readonly PolicyError[] }> {
   const { fetch, namespace, runtime, trustedRoot } = options
   const { now } = runtime
   const loaded = await loadPolicies(options.files, {
@@ -64,7 +64,7 @@ export async function createCluster(
     now: now(),
     ...(trustedRoot !== undefined && { trustedRoot: () => trustedRoot }),
   })
-  if (loaded.faults.length > 0) return { faults: loaded.faults }
+  if (loaded.errors.length > 0) return { errors: loaded.errors }
   const config = parseConfig({
     policies: 'policies',
     endpoint: 'https://admission.example.com',
@@ -100,7 +100,7 @@ export async function createCluster(
     failurePolicy: 'Fail' as const,
   })
   return {
-    faults: [],
+    errors: [],
     cluster: {
       stored,
       async create(submission, webhooks = options.webhooks ?? {}) {

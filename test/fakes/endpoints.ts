@@ -13,12 +13,12 @@ export type Endpoint = (request: EndpointRequest) => Response
 export async function startEndpoints(endpoints: Readonly<Record<string, Endpoint>>) {
   const calls: string[] = []
   /** Answers in place of the right ones, by path. */
-  const faults = new Map<string, Endpoint>()
+  const errors = new Map<string, Endpoint>()
   const server = createServer(async (request, response) => {
     const { pathname, searchParams: params } = new URL(request.url!, 'http://localhost')
     const body = await bodyOf(request)
     calls.push(pathname)
-    const endpoint = faults.get(pathname) ?? endpoints[pathname]
+    const endpoint = errors.get(pathname) ?? endpoints[pathname]
     let answer: Response
     try {
       answer = endpoint?.({ params, headers: request.headers, body }) ?? refusal(404, 'not found')
@@ -29,7 +29,7 @@ export async function startEndpoints(endpoints: Readonly<Record<string, Endpoint
     response.end(Buffer.from(await answer.arrayBuffer()))
   })
   const url = `http://127.0.0.1:${await listenLocally(server)}`
-  return { url, calls, faults, close: () => closeServer(server) }
+  return { url, calls, errors, close: () => closeServer(server) }
 }
 
 export const refusal = (status: number, message: string) => Response.json({ message }, { status })

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
 import { answer, type RegistryReply } from '#cli/emulators/registry/answer.ts'
-import { RegistryFaults } from '#cli/emulators/registry/faults.ts'
+import { InjectedFailures } from '#cli/emulators/registry/failures.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
@@ -21,7 +21,7 @@ export interface ObjectStore {
   put(path: string, content: string | Uint8Array): string
   delete(path: string): void
   /** Matched against strings such as `GET /bucket/key`. */
-  readonly faults: RegistryFaults
+  readonly errors: InjectedFailures
   readonly requests: RecordedRequest[]
   close(): Promise<void>
 }
@@ -34,13 +34,13 @@ interface StoredObject {
 /** Starts an object store on the loopback interface. */
 export async function startObjects(options: ObjectStoreOptions = {}): Promise<ObjectStore> {
   const objects = new Map<string, StoredObject>()
-  const faults = new RegistryFaults()
+  const errors = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const server = createServer((request, response) => {
     const { method = '', url = '/', headers } = request
     requests.push({ method, url, headers, body: '' })
-    const fault = faults.strike(`${method} ${url}`)
-    answer(response, method, url, () => reply(request, objects, options), fault)
+    const error = errors.strike(`${method} ${url}`)
+    answer(response, method, url, () => reply(request, objects, options), error)
   })
   return {
     url: `http://127.0.0.1:${await listenLocally(server, options.port)}`,
@@ -51,7 +51,7 @@ export async function startObjects(options: ObjectStoreOptions = {}): Promise<Ob
       return etag
     },
     delete: (path) => void objects.delete(path),
-    faults,
+    errors,
     requests,
     close: () => closeServer(server),
   }
@@ -66,7 +66,7 @@ function reply(
   if (reader !== undefined) {
     const request = { method, host: String(headers.host), path: url, headers, body: '' }
     const signed = checkSignature(request, reader, { service: 's3', now: Date.now() })
-    if ('fault' in signed) return refusal(403, 'SignatureDoesNotMatch')
+    if ('error' in signed) return refusal(403, 'SignatureDoesNotMatch')
     if (signed.region !== reader.region) return refusal(400, 'AuthorizationHeaderMalformed')
   }
   const object = objects.get(decodeURIComponent(url.replace(/\?.*/, '')))

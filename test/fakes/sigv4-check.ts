@@ -27,13 +27,13 @@ export function checkSignature(
   { method, host, path, headers, body }: SignedRequest,
   { accessKeyId, secretAccessKey, sessionToken }: SigningCaller,
   wanted: { service: string; now: number },
-): { region: string } | { fault: 'UnrecognizedClientException' | 'InvalidSignatureException' } {
+): { region: string } | { error: 'UnrecognizedClientException' | 'InvalidSignatureException' } {
   const [, id, date, region, service, names, signature] =
     /^AWS4-HMAC-SHA256 Credential=([^/]+)\/(\d{8})\/([^/]+)\/([^/]+)\/aws4_request, SignedHeaders=([a-z0-9;-]+), Signature=([0-9a-f]{64})$/.exec(
       headers.authorization ?? '',
     ) ?? []
   if (id !== accessKeyId || headers['x-amz-security-token'] !== sessionToken) {
-    return { fault: 'UnrecognizedClientException' }
+    return { error: 'UnrecognizedClientException' }
   }
   const time = String(headers['x-amz-date'])
   const scope = [date, region, service, 'aws4_request'].map(String)
@@ -48,7 +48,7 @@ export function checkSignature(
     service === wanted.service &&
     Math.abs(wanted.now - amzTime(time)) <= SKEW_MS &&
     hmac(key, text).toString('hex') === signature
-  return isRight ? { region: String(region) } : { fault: 'InvalidSignatureException' }
+  return isRight ? { region: String(region) } : { error: 'InvalidSignatureException' }
 }
 
 /** `20261130T120000Z`, epoch milliseconds. */

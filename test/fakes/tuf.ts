@@ -46,7 +46,7 @@ const keyDocument = (hex: string) => ({
 
 /**
  * A TUF repository with consistent snapshots in memory, one key for each role, signed with real
- * keys. Faults are applied before signing.
+ * keys. Errors are applied before signing.
  */
 export class TufRepository {
   /** Files by their path below the mirror's address. */
@@ -134,28 +134,28 @@ export interface TufMirror {
   readonly url: string
   /** Paths asked for so far. */
   readonly requests: string[]
-  /** Injected faults by path: an HTTP status, or an endless body. */
-  readonly faults: Map<string, number | 'endless'>
+  /** Injected errors by path: an HTTP status, or an endless body. */
+  readonly errors: Map<string, number | 'endless'>
   close(): Promise<void>
 }
 
 /** A mirror that serves the repository's files as they are at each request. */
 export async function startTufMirror({ files }: TufRepository): Promise<TufMirror> {
   const requests: string[] = []
-  const faults: TufMirror['faults'] = new Map()
+  const errors: TufMirror['errors'] = new Map()
   const server = createServer((request, response) => {
     const name = decodeURIComponent((request.url ?? '/').slice(1))
     requests.push(name)
-    const fault = faults.get(name)
-    if (fault === 'endless') return pour(response)
+    const error = errors.get(name)
+    if (error === 'endless') return pour(response)
     const file = files.get(name)
-    const status = fault ?? (file === undefined ? 404 : 200)
+    const status = error ?? (file === undefined ? 404 : 200)
     response.writeHead(status).end(status === 200 ? file : '')
   })
   return {
     url: `http://127.0.0.1:${await listenLocally(server)}`,
     requests,
-    faults,
+    errors,
     close: () => closeServer(server),
   }
 }

@@ -13,11 +13,11 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import { type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import type { AdmissionChain } from '#shared/apiserver/types.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { createEngine } from '#shared/engine/engine.ts'
-import type { EngineOptions } from '#shared/engine/isolate.ts'
+import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -40,10 +40,10 @@ export interface World {
   clock: { now: number }
   /** Pushes `<name>:1.0` and signs it. */
   push(name: string, by: readonly KeyName[], layout?: SignatureLayout): Promise<PushedImage>
-  /** The policies of documents that must load without a fault. */
+  /** The policies of documents that must load without an error. */
   load(texts: readonly string[]): Promise<readonly CompiledPolicy[]>
   engine(policies: readonly string[], options?: Partial<EngineOptions>): Promise<Engine>
-  /** Clears faults and recorded requests and resets the clock. Images stay. */
+  /** Clears errors and recorded requests and resets the clock. Images stay. */
   reset(): void
   close(): Promise<void>
 }
@@ -120,7 +120,7 @@ export async function createWorld(): Promise<World> {
       })
     },
     reset() {
-      registry.faults.clear()
+      registry.errors.clear()
       registry.requests.length = 0
       clock.now = START
     },
@@ -130,8 +130,8 @@ export async function createWorld(): Promise<World> {
 
 async function policiesOf(texts: readonly string[]): Promise<readonly CompiledPolicy[]> {
   const files = texts.map((text, index) => ({ name: `policy-${index}.yaml`, text }))
-  const { policies, faults } = await loadPolicies(files)
-  if (faults.length > 0) throw new Error(JSON.stringify(faults, null, 2))
+  const { policies, errors } = await loadPolicies(files)
+  if (errors.length > 0) throw new Error(JSON.stringify(errors, null, 2))
   return policies
 }
 
@@ -228,7 +228,7 @@ export async function admit(
   loading ??= chainOf([catchAll('mutate', [OURS, BETWEEN]), catchAll('validate', [OURS])])
   const chain = await loading
   const decisions: EngineDecision[] = []
-  const answer: Answerer = async (call) => {
+  const answer: WebhookClient = async (call) => {
     if (call.webhook === BETWEEN.name) return replyOf(options.between ?? ((same) => same), call)
     const request = parseReview(call.review!)
     const decision = await engine[call.phase](request, callFor(options[call.phase]))

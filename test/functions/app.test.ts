@@ -50,7 +50,7 @@ spec:
 `,
     },
   ])
-  expect(loaded.faults).toEqual([])
+  expect(loaded.errors).toEqual([])
   policies = loaded.policies
 })
 
@@ -178,7 +178,7 @@ describe('a deployment', () => {
     expect(refusal).toBeInstanceOf(AdmissionError)
     expect(refusal).toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: [
+      errors: [
         {
           path: 'clusters[0].policies[1]',
           message: 'no policy of the folder is named "missing"; it has signed',

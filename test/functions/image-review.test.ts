@@ -77,8 +77,8 @@ function configOf({ cluster = {}, members = {} }: Setup) {
 
 async function policiesIn(texts: readonly string[]): Promise<readonly CompiledPolicy[]> {
   const files = texts.map((text, index) => ({ name: `${index}.yaml`, text }))
-  const { policies, faults } = await loadPolicies(files, { kmsRegion: 'eu-central-1' })
-  expect(faults).toEqual([])
+  const { policies, errors } = await loadPolicies(files, { kmsRegion: 'eu-central-1' })
+  expect(errors).toEqual([])
   return policies
 }
 
@@ -290,7 +290,7 @@ describe('images', () => {
 describe('what stands in the way', () => {
   test('a registry that is down denies, and the log says that nobody could tell', async () => {
     const { ask, lines } = await backend()
-    world.registry.faults.add({ kind: 'status', status: 503 })
+    world.registry.errors.add({ kind: 'status', status: 503 })
     const answer = await ask([signed.pinned])
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(answer.reason).toMatch(
@@ -312,11 +312,11 @@ describe('what stands in the way', () => {
 
   test('time that is up denies with HTTP 200', async () => {
     const { ask, lines } = await backend()
-    world.registry.faults.add({ kind: 'stall' })
+    world.registry.errors.add({ kind: 'stall' })
     const answer = await ask([signed.pinned], {}, '?timeout=1s')
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(lastRequestIn(lines)).toMatchObject({ verdict: 'deny', cause: 'inconclusive' })
-    world.registry.faults.clear()
+    world.registry.errors.clear()
   })
 
   test.each<[string, string | Uint8Array, RegExp]>([
@@ -730,14 +730,14 @@ describe('what is told', () => {
 })
 
 describe('clusters whose policies no review can decide', () => {
-  const faultsOf = async (setup: Setup) => {
+  const errorsOf = async (setup: Setup) => {
     const thrown = await backend(setup).then(
       () => undefined,
       (error: unknown) => error,
     )
     if (thrown === undefined) return []
     expect(thrown).toBeInstanceOf(AdmissionError)
-    return (thrown as AdmissionError).faults.map(({ path, message }) => `${path}: ${message}`)
+    return (thrown as AdmissionError).errors.map(({ path, message }) => `${path}: ${message}`)
   }
   const FIX = 'list the policies for image reviews in clusters[0].imageReview.policies'
   const labels = () => policy({ name: 'labels', spec: LENIENT, validations: READS_LABELS })
@@ -800,7 +800,7 @@ describe('clusters whose policies no review can decide', () => {
         'clusters[0].imageReview: none of its policies is about the creation of Pods: every image would be let in; list one that is, or leave imageReview out',
       ],
     ],
-  ])('%s', async (_, setup, faults) => {
-    expect(await faultsOf(setup())).toEqual(faults)
+  ])('%s', async (_, setup, errors) => {
+    expect(await errorsOf(setup())).toEqual(errors)
   })
 })

@@ -646,11 +646,11 @@ describe('the log', () => {
 })
 
 test('a log that fails after the decision gives 500, logged once, and no admission', async () => {
-  const faults: unknown[] = []
+  const errors: unknown[] = []
   const log: AppOptions['log'] = (record) => {
     if (record.event === 'decision') throw new Error('the log is broken')
-    faults.push(record.event)
+    errors.push(record.event)
   }
   const { status, text } = await setUp({ log }).post(at('prod'))
-  expect([status, text, faults]).toEqual([500, 'internal error\n', ['fault']])
+  expect([status, text, errors]).toEqual([500, 'internal error\n', ['fault']])
 })

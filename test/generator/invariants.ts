@@ -32,7 +32,7 @@ export interface Examined {
   source: string
   phase: 'parse' | 'check' | 'program' | 'ok' | 'eval'
   type?: string
-  /** The value as JSON with its type, or the fault. */
+  /** The value as JSON with its type, or the error. */
   result: string
   cost?: number
   broken: readonly string[]

@@ -39,8 +39,8 @@ function podOf(image: string, metadata: JsonObject = {}): JsonObject {
 
 describe('the policies that ship', () => {
   test('load without a fault and without a note', async () => {
-    const { policies, faults, warnings } = await shipped()
-    expect(faults).toEqual([])
+    const { policies, errors, warnings } = await shipped()
+    expect(errors).toEqual([])
     expect(warnings).toEqual([])
     expect(policies.map(({ name }) => name)).toEqual(['shop-images', 'signed-images'])
   })

@@ -138,12 +138,12 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a policyBundle'), () =>
     ],
   ])(
     'parameters that do not fit %s are told: %j',
-    async (config, parameters, faults) => {
+    async (config, parameters, problems) => {
       const { code, text } = await packaged(config, 'refused', parameters)
       expect(code, text).toBe(1)
       const told = text.split('parameters:\n')[1]?.split('\n') ?? []
       const listed = told.filter((line) => line.startsWith('  ')).map((line) => line.trim())
-      expect(listed).toEqual(faults)
+      expect(listed).toEqual(problems)
     },
     60_000,
   )

@@ -73,7 +73,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
   }, 300_000)
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  test.each<{ name: string; parameters: Record<string, string>; faults: string[] }>([
+  test.each<{ name: string; parameters: Record<string, string>; errors: string[] }>([
     {
       name: 'slips in parameters',
       parameters: {
@@ -85,7 +85,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
         signingKeyArns: 'arn:aws:kms:eu-central-1:111122223333:alias/release',
         mtlsDomain: 'admission.example.com',
       },
-      faults: [
+      errors: [
         'sealingKey: expected kms or none',
         'verifyRemotely: expected true or false',
         'mutateConcurrency: expected a number from 1 on',
@@ -99,12 +99,12 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
     {
       name: 'an endpoint with a path, which no route has',
       parameters: { config: 'below.yaml' },
-      faults: ['endpoint of the config: expected https://host, which the API has a domain for'],
+      errors: ['endpoint of the config: expected https://host, which the API has a domain for'],
     },
     {
       name: 'a sealing key that the config does not use, and variables that it names and no function would have',
       parameters: { config: 'variables.yaml' },
-      faults: [
+      errors: [
         'sealingKey: expected none, since outcomes.key of the config is secrets',
         'SEAL: the config names it at outcomes.key.secrets[0].env, so it has to be in infra/serverless/environment.yml',
         'GHCR_TOKEN: the config names it at registries.credentials[0].passwordEnv, so it has to be in infra/serverless/environment.yml',
@@ -112,7 +112,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
     },
   ])(
     'tells all faults at once: $name',
-    async ({ parameters, faults }) => {
+    async ({ parameters, errors: problems }) => {
       const given = Object.entries(parameters).map(([name, value]) =>
         name === 'config' ? `--param=config=${file('plain', value)}` : `--param=${name}=${value}`,
       )
@@ -124,7 +124,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
       expect(code, text).toBe(1)
       const told = text.split('parameters:\n')[1]?.split('\n') ?? []
       const listed = told.filter((line) => line.startsWith('  ')).map((line) => line.trim())
-      expect(listed).toEqual(faults)
+      expect(listed).toEqual(problems)
     },
     60_000,
   )

@@ -11,7 +11,7 @@ function memberOf(document: JsonValue): JsonValue {
   return (document as { v: JsonValue }).v
 }
 
-function faultOf(read: () => unknown): string {
+function errorOf(read: () => unknown): string {
   try {
     return `read as ${JSON.stringify(read())}`
   } catch (thrown) {
@@ -96,12 +96,12 @@ describe('a plain scalar is what Go makes of it and the API server then reads', 
     ['!!binary "*"', 'YAML_INVALID: YAML is not valid at 1:13: not base64'],
     ['!!binary /w==', 'YAML_INVALID: YAML is not valid at 1:13: binary that is not UTF-8 text'],
   ])('%s is refused', (text, message) => {
-    expect(faultOf(() => one(text))).toBe(message)
+    expect(errorOf(() => one(text))).toBe(message)
   })
 
   test('a number of more digits than a float has is refused, and at once', () => {
-    expect(faultOf(() => one('1'.repeat(350)))).toMatch(/this large is not a JSON number$/)
-    expect(faultOf(() => one('1'.repeat(1_000_000)))).toMatch(/this large is not a JSON number$/)
+    expect(errorOf(() => one('1'.repeat(350)))).toMatch(/this large is not a JSON number$/)
+    expect(errorOf(() => one('1'.repeat(1_000_000)))).toMatch(/this large is not a JSON number$/)
   })
 })
 
@@ -150,7 +150,7 @@ describe('maps', () => {
     ['an alias of nothing', 'a: *b', '1:4: '],
     ['a syntax error', 'a: [1', '1:6: '],
   ])('%s is refused with its place', (_, text, message) => {
-    expect(faultOf(() => parseYaml(text))).toContain(
+    expect(errorOf(() => parseYaml(text))).toContain(
       `YAML_INVALID: YAML is not valid at ${message}`,
     )
   })
@@ -170,16 +170,16 @@ describe('documents', () => {
       'd: &d [*c, *c]',
       'e: &e [*d, *d]',
     ]
-    expect(faultOf(() => parseYaml([...bomb, 'f: [*e, *e, *e, *e]'].join('\n')))).toMatch(
+    expect(errorOf(() => parseYaml([...bomb, 'f: [*e, *e, *e, *e]'].join('\n')))).toMatch(
       /more than 100 aliases/,
     )
   })
 
   test('nesting has a bound', () => {
-    expect(faultOf(() => parseYaml('['.repeat(600) + ']'.repeat(600)))).toMatch(
+    expect(errorOf(() => parseYaml('['.repeat(600) + ']'.repeat(600)))).toMatch(
       /nested deeper than 500/,
     )
-    expect(faultOf(() => parseYaml('['.repeat(200_000)))).toMatch(/^YAML_INVALID: /)
+    expect(errorOf(() => parseYaml('['.repeat(200_000)))).toMatch(/^YAML_INVALID: /)
   })
 })
 
@@ -233,7 +233,7 @@ describe('whatever the text', () => {
     )
     fc.assert(
       fc.property(fc.array(part, { maxLength: 30 }), (parts) => {
-        expect(faultOf(() => parseYaml(parts.join('')))).toMatch(/^(read as|YAML_INVALID: )/)
+        expect(errorOf(() => parseYaml(parts.join('')))).toMatch(/^(read as|YAML_INVALID: )/)
       }),
       { numRuns: 500 },
     )

@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { faultList, formatOption, print } from '#cli/common/output.ts'
+import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { placeholderNotes } from '#cli/common/placeholder.ts'
 import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
 import { knownFileReason } from '#cli/files/file-reason.ts'
@@ -52,9 +52,9 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const { deployment: read, policies, warnings } = await readDeployment(config)
   const wanted = cluster === undefined ? read : await onlyClusters(read, cluster, config)
   const deployment = pinKeys ? await withKeys(io, wanted) : wanted
-  if (warnings.length > 0) io.err(`notes on ${policies}:\n${faultList(warnings)}`)
+  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   const placeholders = placeholderNotes(deployment.config)
-  if (placeholders.length > 0) io.err(`notes on ${config}:\n${faultList(placeholders)}`)
+  if (placeholders.length > 0) io.err(`notes on ${config}:\n${listErrors(placeholders)}`)
   const withoutWorker = noWorkerBecause(deployment)
   if (withoutWorker !== undefined) io.err(`${withoutWorker}\n`)
   if (deployment.config.policyBundle?.source.kind === 'r2') io.err(`${R2_NOTE}\n`)

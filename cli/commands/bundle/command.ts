@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { faultList, formatOption, print } from '#cli/common/output.ts'
+import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { writeWhole } from '#cli/files/write.ts'
@@ -64,7 +64,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const times = timesOf(options, now)
   const signer = await signerOf(settings, read.config, { keyFile: options.key, env: io.env })
   const deployment = pinKeys ? await withKeys(io, read, now) : read
-  if (warnings.length > 0) io.err(`notes on ${policies}:\n${faultList(warnings)}`)
+  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   const text = await signedBundle(payloadOf(deployment, times), signer)
   const context = { config: read.config, platform: platformOf(io), now }
   const verdict = await examineBundle(out, utf8(text), context)

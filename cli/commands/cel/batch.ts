@@ -46,7 +46,7 @@ export async function answerLines(
 }
 
 function answer(line: Line, session: CelSession, profile: Profile): CelRecord {
-  if ('fault' in line) return { phase: 'input', error: line.fault }
+  if ('error' in line) return { phase: 'input', error: line.error }
   try {
     return session.run(toCelRequest(parseJson(line.text), profile)).record
   } catch (thrown) {

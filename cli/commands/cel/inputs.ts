@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { countedFaults } from '#cli/files/faults.ts'
+import { countErrors } from '#cli/files/errors.ts'
 import { readText } from '#cli/files/read.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -30,9 +30,9 @@ function documentsOf(text: string, name: string): JsonValue[] {
     return parseJsonOrYaml(text)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
-    const faults = thrown.faults.map(({ path, message }) => ({ path: `${name}:${path}`, message }))
-    const what = faults.length === 0 ? thrown.message : countedFaults(faults)
-    throw new AdmissionError('YAML_INVALID', `${name}: ${what}`, { faults, cause: thrown })
+    const errors = thrown.errors.map(({ path, message }) => ({ path: `${name}:${path}`, message }))
+    const what = errors.length === 0 ? thrown.message : countErrors(errors)
+    throw new AdmissionError('YAML_INVALID', `${name}: ${what}`, { errors, cause: thrown })
   }
 }
 

@@ -53,10 +53,10 @@ export interface CelAnswer {
   record: CelRecord
   issues: readonly Issue[]
   /** Policy variables that failed to compile. */
-  variables: readonly FaultyVariable[]
+  variables: readonly InvalidVariable[]
 }
 
-interface FaultyVariable {
+interface InvalidVariable {
   name: string
   source: string
   /** The formatted issues, or the planning error if there are none. */
@@ -138,14 +138,14 @@ export class CelSession {
   #scope({ profile, variables }: PolicyRequest): PolicyScope {
     const listed = variables.map(({ name, expr }) => ({ name, expression: expr }))
     const composed = compose(this.#environment(profile), listed)
-    const faulty: FaultyVariable[] = []
+    const faulty: InvalidVariable[] = []
     const programs = composed.variables.map(({ name, result }, i): NamedProgram => {
       const source = listed[i]?.expression ?? ''
       const compiled = this.#compile(profile, result, source)
       if ('program' in compiled) return { name, program: compiled.program }
       const error = compiled.record.error ?? compiled.record.phase
       faulty.push({ name, source, error, issues: compiled.issues })
-      return { name, program: { fault: error } }
+      return { name, program: { error: error } }
     })
     return { environment: composed.environment, programs, faulty }
   }

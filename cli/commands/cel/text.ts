@@ -9,7 +9,7 @@ export function answerText(io: Io, expression: string, answer: CelAnswer): strin
   const { record, variables } = answer
   const lines = variables.flatMap(({ name, source, error, issues }) => [
     io.colors.bold(`variables.${name}`),
-    faultText(io, source, error, issues),
+    describeFailingField(io, source, error, issues),
   ])
   lines.push(resultText(io, expression, answer))
   const facts = [
@@ -26,10 +26,15 @@ function resultText(io: Io, expression: string, { record, issues, variables }: C
   // The variable's own errors are already printed above.
   const named = variables.some(({ error }) => record.error?.endsWith(error))
   const error = named ? 'a variable it uses cannot be compiled' : (record.error ?? '')
-  return faultText(io, expression, error, issues)
+  return describeFailingField(io, expression, error, issues)
 }
 
-function faultText(io: Io, source: string, error: string, issues: readonly Issue[]): string {
+function describeFailingField(
+  io: Io,
+  source: string,
+  error: string,
+  issues: readonly Issue[],
+): string {
   const { red } = io.colors
   if (issues.length === 0) return `${red('error:')} ${error}`
   return formatIssues(source, issues).replaceAll(/^ERROR:/gm, red('ERROR:'))

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { hashOf } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
-import { toFault } from '#cli/config/policy-files.ts'
+import { toDiagnostic } from '#cli/config/policy-files.ts'
 import { ISSUER, type LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -59,9 +59,9 @@ export async function demoDeployment(services: DemoServices): Promise<Deployment
     trustedRoot: (mirror) =>
       mirror === MIRROR ? JSON.stringify(sigstore.trustedRoot()) : undefined,
   })
-  if (loaded.faults.length > 0) {
-    const faults = loaded.faults.map(toFault)
-    throw new AdmissionError('POLICY_INVALID', `${POLICY_FILE} does not load`, { faults })
+  if (loaded.errors.length > 0) {
+    const errors = loaded.errors.map(toDiagnostic)
+    throw new AdmissionError('POLICY_INVALID', `${POLICY_FILE} does not load`, { errors })
   }
   const config = await demoConfig(services, host)
   return createDeployment(config, loaded.policies)

@@ -1,7 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { cut, wrap } from '#cli/common/wrap.ts'
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
-import type { ReviewPluginCall } from '#cli/emulators/apiserver/image-review.ts'
+import type { ImagePolicyWebhookCall } from '#cli/emulators/apiserver/image-review.ts'
 import type { Admission } from '#cli/emulators/apiserver/server.ts'
 import { type JsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { imagesOf } from './pod.ts'
@@ -63,7 +63,7 @@ function callLines(
   ]
 }
 
-function reviewLines(io: Io, call: ReviewPluginCall, layout: TextOptions): string[] {
+function reviewLines(io: Io, call: ImagePolicyWebhookCall, layout: TextOptions): string[] {
   const requests = Object.entries(call.used).map(([name, count]) => `${name} ${count}`)
   const { spec, status } = call
   const details = layout.verbose ? JSON.stringify({ spec, status }, null, 2).split('\n') : []

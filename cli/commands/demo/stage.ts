@@ -157,9 +157,9 @@ function webhooksOf(functions: RunningFunctions, token: string, route: Submissio
     reinvocationPolicy: route.reinvocation ?? 'Never',
   }
   const validating: CalledWebhook = { ...common, name: VALIDATING, url: at('validate') }
-  const reviewPlugin = { url: `${functions.imageReview}/v1/${cluster}/${token}/image-review` }
+  const imagePolicyWebhook = { url: `${functions.imageReview}/v1/${cluster}/${token}/image-review` }
   return {
-    ...(route.imageReview ? { reviewPlugin } : { validating }),
+    ...(route.imageReview ? { imagePolicyWebhook } : { validating }),
     ...(route.mutating === false ? {} : { mutating }),
   }
 }

@@ -4,7 +4,7 @@ import { configOption } from '#cli/common/config-option.ts'
 import { type DeploymentFiles, readDeployment } from '#cli/common/deployment.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { hostOf, listen, portOf } from '#cli/common/listen.ts'
-import { faultList, printError } from '#cli/common/output.ts'
+import { listErrors, printError } from '#cli/common/output.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { hashOf } from '#cli/common/token.ts'
 import { jsonLog } from '#functions/adapters/log.ts'
@@ -117,7 +117,7 @@ class DevServer implements App {
     const local: Deployment = await createDeployment(config, deployment.policies)
     const platform = serverPlatform(this.#env, this.#log ?? devLog(this.#io, local))
     this.#app = createApp(local, platform, ALL_PHASES)
-    this.#io.err(faultList(warnings))
+    this.#io.err(listErrors(warnings))
   }
 
   /** Reloads from disk; on error, keeps serving the last good deployment. */

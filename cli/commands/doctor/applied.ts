@@ -78,7 +78,7 @@ function documentsOf(file: string, text: string): JsonValue[] {
     return parseJsonOrYaml(text)
   } catch (cause) {
     // Report only the position: the parser's message could quote a URL with the token.
-    const place = toAdmissionError(cause, 'reading').faults[0]?.path ?? '1:1'
+    const place = toAdmissionError(cause, 'reading').errors[0]?.path ?? '1:1'
     const message = `--applied ${file}: neither YAML nor JSON at ${place}`
     throw new AdmissionError('CONFIG_INVALID', message, { cause })
   }

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
-import { urlFaults } from '#shared/webhook/client-config.ts'
+import { urlErrors } from '#shared/webhook/client-config.ts'
 import { type Door, routeUrl } from './doors.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
@@ -15,10 +15,10 @@ const CONNECT_TIMEOUT_MS = 10_000
 export function checkUrl(target: ProbeTarget, door: Door): Diagnosis {
   const urls = door.routes.map((route) => routeUrl(target, door, route))
   const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['no URL that can be called']
-  const faults = [...new Set([...urls.flatMap(urlFaults), ...unusable])]
-  if (faults.length > 0) {
+  const errors = [...new Set([...urls.flatMap(urlErrors), ...unusable])]
+  if (errors.length > 0) {
     const fix = 'set endpoint in the config to https://host[:port][/path]'
-    return fail('url', faults.join('; ').replaceAll(target.token, '<token>'), fix)
+    return fail('url', errors.join('; ').replaceAll(target.token, '<token>'), fix)
   }
   const longest = Math.max(...urls.map(({ length }) => length))
   if (longest > MAX_WEBHOOK_URL_CHARS) {

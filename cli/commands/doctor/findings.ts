@@ -101,7 +101,7 @@ export function findingsIn(annotations: Readonly<Record<string, unknown>>): unkn
   return [AUDIT_FINDINGS, AUDIT_MODE, AUDIT_FAILED_OPEN].map((key) => annotations[key])
 }
 
-/** A text without any policy's sentence is a fault of the function, and counts as one sentence. */
+/** A text without any policy's sentence is an error of the function, and counts as one sentence. */
 function sentencesOf(text: string): string[] {
   const sentences = text.split(SENTENCE).filter((each) => each.search(SENTENCE) === 0)
   return sentences.length === 0 ? [text] : sentences.map((each) => each.replace(/; $/, ''))

@@ -146,9 +146,9 @@ function diagnosePhase(
   const message = truncated(String(status?.message ?? ''))
   const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
   const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
-  const fault = auditAnnotations['mutate-error']
-  if (fault !== undefined || code >= 429) {
-    const what = fault === undefined ? found : `${found}; did not finish: ${fault}`
+  const error = auditAnnotations['mutate-error']
+  if (error !== undefined || code >= 429) {
+    const what = error === undefined ? found : `${found}; did not finish: ${error}`
     return fail(phase, what, 'the function could not do its work: its log has the reason')
   }
   const told = warnings.length === 0 ? '' : `; warns: ${truncated(warnings.join('; '))}`
@@ -237,16 +237,16 @@ export async function checkLatency(
 ): Promise<{ diagnoses: Diagnosis[]; answers: TimedResponse[] }> {
   const { target } = probe
   const answers: TimedResponse[] = []
-  const faults: string[] = []
+  const errors: string[] = []
   for (let call = 0; call < target.calls; call++) {
     const reviewed = await review(probe, 'validate', pod)
     answers.push(reviewed.answered)
     const code = reviewed.status === 'answered' ? Number(reviewed.response.status?.code) : 0
-    if (reviewed.status === 'unusable') faults.push(reviewed.reason)
-    else if (code >= 429) faults.push(`denied (${code})`)
+    if (reviewed.status === 'unusable') errors.push(reviewed.reason)
+    else if (code >= 429) errors.push(`denied (${code})`)
   }
-  if (faults.length > 0) {
-    const found = `${faults.length} of ${answers.length} calls failed: ${faults[0]}`
+  if (errors.length > 0) {
+    const found = `${errors.length} of ${answers.length} calls failed: ${errors[0]}`
     const fix = 'each such call denies a Pod: look into the logs of the front door and the function'
     return { diagnoses: [fail('latency', found, fix)], answers }
   }

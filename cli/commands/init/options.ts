@@ -2,7 +2,7 @@ import type { Format } from '#cli/common/io.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
 import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
 import { AWS_REGION, rejectionOf } from '#cli/config/schema/values.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 
 /** Where a project can be deployed. */
 export const TARGET_NAMES = ['aws', 'cloudflare', 'server'] as const
@@ -27,23 +27,23 @@ export function regionOf({ region, certificateArn = '' }: InitOptions): string {
 
 /** Throws `CONFIG_INVALID` listing every option that the config or the target could not take. */
 export function checkOptions(options: InitOptions): void {
-  refuse('cannot be in a config', configFaults(options))
-  refuse('cannot be used like this', [...targetFaults(options), ...certificateFaults(options)])
+  refuse('cannot be in a config', configErrors(options))
+  refuse('cannot be used like this', [...targetErrors(options), ...certificateErrors(options)])
 }
 
-function refuse(why: string, faults: readonly Fault[]): void {
-  if (faults.length === 0) return
-  const list = faults.map(({ path }) => path).join(', ')
-  throw new AdmissionError('CONFIG_INVALID', `${why}: ${list}`, { faults })
+function refuse(why: string, errors: readonly Diagnostic[]): void {
+  if (errors.length === 0) return
+  const list = errors.map(({ path }) => path).join(', ')
+  throw new AdmissionError('CONFIG_INVALID', `${why}: ${list}`, { errors })
 }
 
-function configFaults({ cluster, endpoint, region }: InitOptions): Fault[] {
+function configErrors({ cluster, endpoint, region }: InitOptions): Diagnostic[] {
   const rules = [
     ['--cluster', cluster, CLUSTER_NAME],
     ['--endpoint', endpoint, ENDPOINT_URL],
     ['--region', region, AWS_REGION],
   ] as const
-  return rules.flatMap(([option, value, rule]): Fault[] => {
+  return rules.flatMap(([option, value, rule]): Diagnostic[] => {
     if (value === undefined) return []
     // The value is written into YAML unquoted.
     const isPlain = !/['"\\#]|:( |$)/.test(value)
@@ -54,11 +54,11 @@ function configFaults({ cluster, endpoint, region }: InitOptions): Fault[] {
   })
 }
 
-function targetFaults({ target, endpoint, region }: InitOptions): Fault[] {
+function targetErrors({ target, endpoint, region }: InitOptions): Diagnostic[] {
   if (target === undefined) return []
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   if (target !== 'aws' && region !== undefined) {
-    faults.push({
+    errors.push({
       path: '--region',
       message: `is for AWS KMS, which --target ${target} does without`,
     })
@@ -69,12 +69,12 @@ function targetFaults({ target, endpoint, region }: InitOptions): Fault[] {
       : ['https://host', /^https:\/\/[a-z0-9.-]+\/?$/i]
   // A cloud can assign an address. That of a server only its owner knows.
   if (endpoint === undefined ? target === 'server' : !pattern.test(endpoint)) {
-    faults.push({ path: '--endpoint', message: `expected ${form} for --target ${target}` })
+    errors.push({ path: '--endpoint', message: `expected ${form} for --target ${target}` })
   }
-  return faults
+  return errors
 }
 
-function certificateFaults(options: InitOptions): Fault[] {
+function certificateErrors(options: InitOptions): Diagnostic[] {
   const { target, endpoint, certificateArn } = options
   const fault = (message: string) => [{ path: '--certificate-arn', message }]
   if (target !== 'aws' || endpoint === undefined) {

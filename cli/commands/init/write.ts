@@ -52,8 +52,8 @@ async function assertFree(folder: string, files: readonly NewFile[]): Promise<vo
   const there: string[] = []
   for (const { name } of files) if (await isThere(path.join(folder, name))) there.push(name)
   if (there.length === 0) return
-  const faults = there.map((name) => ({ path: path.join(folder, name), message: 'is there' }))
-  throw new AdmissionError('CONFIG_INVALID', refusalOf(folder, there), { faults })
+  const errors = there.map((name) => ({ path: path.join(folder, name), message: 'is there' }))
+  throw new AdmissionError('CONFIG_INVALID', refusalOf(folder, there), { errors })
 }
 
 function refusalOf(folder: string, there: readonly string[]): string {

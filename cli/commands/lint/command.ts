@@ -6,7 +6,7 @@ import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { escapeOutput, ioFor } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import type { Diagnostic, LintResult } from './diagnostics.ts'
+import type { LintDiagnostic, LintResult } from './diagnostics.ts'
 import { lintPaths } from './paths.ts'
 import { toSarif } from './sarif.ts'
 import { withStatus } from './status.ts'
@@ -73,7 +73,7 @@ async function lint(
   return errors === 0 ? 0 : 1
 }
 
-function asError(diagnostic: Diagnostic): Diagnostic {
+function asError(diagnostic: LintDiagnostic): LintDiagnostic {
   return { ...diagnostic, severity: 'error' }
 }
 
@@ -82,7 +82,7 @@ function summaryOf({ files, policies }: LintResult) {
 }
 
 /** Formats one compiler-style line per diagnostic, and a summary. */
-function lines(io: Io, diagnostics: readonly Diagnostic[], result: LintResult): string {
+function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResult): string {
   const { red, yellow, green } = io.colors
   const texts = diagnostics.map((diagnostic) => {
     const { severity, file, line, column, path, message } = diagnostic

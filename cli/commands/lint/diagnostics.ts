@@ -7,21 +7,21 @@ import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import {
   compareTexts,
   type LoadedPolicies,
-  type PolicyFault,
+  type PolicyError,
   policyKey,
 } from '#shared/policy/types.ts'
 import { kyvernoNotes } from './kyverno-notes.ts'
 
 /** An error or warning with its source location. */
-export interface Diagnostic extends Omit<PolicyFault, 'code'> {
+export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
-  code: PolicyFault['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
+  code: PolicyError['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
 }
 
 /** The files that were linted, and their diagnostics. */
@@ -29,9 +29,9 @@ export interface LintResult {
   files: readonly TextFile[]
   /** The keys of the valid policies, which autogen variants share. */
   policies: ReadonlySet<string>
-  diagnostics: readonly Diagnostic[]
+  diagnostics: readonly LintDiagnostic[]
   /** No findings: a project has to pass `--strict` before a cloud can give it an address. */
-  placeholders: readonly Fault[]
+  placeholders: readonly Diagnostic[]
 }
 
 /**
@@ -59,9 +59,9 @@ export async function lintFiles(
   const diagnostics = [
     ...(config?.diagnostics ?? []),
     ...unread,
-    ...loaded.faults.map((fault): Diagnostic => ({ severity: 'error', ...fault })),
+    ...loaded.errors.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
     ...[...loaded.warnings, ...kyvernoNotes(files)].map(
-      (note): Diagnostic => ({ severity: 'warning', ...note }),
+      (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(paths.length > 0 || named === undefined
       ? []
@@ -77,11 +77,11 @@ export async function lintFiles(
   return { files, policies, diagnostics: inOrder(diagnostics), placeholders }
 }
 
-/** Reads the policy files. A read error is thrown, or with `hasOtherFaults` made a diagnostic. */
+/** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */
 async function filesOf(
   folders: readonly string[],
-  hasOtherFaults: boolean,
-): Promise<{ files: readonly TextFile[]; unread: readonly Diagnostic[] }> {
+  hasOtherErrors: boolean,
+): Promise<{ files: readonly TextFile[]; unread: readonly LintDiagnostic[] }> {
   try {
     const read = await Promise.all(folders.map(readPolicyFolder))
     const notes = read.flatMap((each) => each.notes)
@@ -90,10 +90,10 @@ async function filesOf(
       unread: notes.map((note) => ({ severity: 'warning', ...note })),
     }
   } catch (thrown) {
-    if (!(thrown instanceof AdmissionError) || !hasOtherFaults) throw thrown
-    const { message, faults } = thrown
-    const all = faults.length === 0 ? [{ path: folders[0] ?? '', message }] : faults
-    return { files: [], unread: all.map((fault) => toDiagnostic(fault, 'error', 'POLICY_INVALID')) }
+    if (!(thrown instanceof AdmissionError) || !hasOtherErrors) throw thrown
+    const { message, errors } = thrown
+    const all = errors.length === 0 ? [{ path: folders[0] ?? '', message }] : errors
+    return { files: [], unread: all.map((error) => toDiagnostic(error, 'error', 'POLICY_INVALID')) }
   }
 }
 
@@ -110,19 +110,19 @@ async function defaultLoadOptions(): Promise<LoadOptions> {
 /** The parsed config, or its diagnostics. */
 export async function lintConfig(
   file: string,
-): Promise<{ read: ConfigFiles | undefined; diagnostics: Diagnostic[] }> {
+): Promise<{ read: ConfigFiles | undefined; diagnostics: LintDiagnostic[] }> {
   try {
     return { read: await readConfig(file), diagnostics: [] }
   } catch (thrown) {
-    // An error without faults means that the file was unreadable.
-    if (!(thrown instanceof AdmissionError) || thrown.faults.length === 0) throw thrown
-    const diagnostics = thrown.faults.map((fault) => toDiagnostic(fault, 'error', 'CONFIG_INVALID'))
+    // An error without errors means that the file was unreadable.
+    if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) throw thrown
+    const diagnostics = thrown.errors.map((error) => toDiagnostic(error, 'error', 'CONFIG_INVALID'))
     return { read: undefined, diagnostics }
   }
 }
 
 /** What is wrong between a config and its own policy folder, whichever files were asked about. */
-export async function lintReferences(file: string): Promise<Diagnostic[]> {
+export async function lintReferences(file: string): Promise<LintDiagnostic[]> {
   try {
     return (await lintFiles([], file)).diagnostics.filter(
       (each) => each.file === file && each.severity === 'error',
@@ -130,8 +130,8 @@ export async function lintReferences(file: string): Promise<Diagnostic[]> {
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const place = (await readYaml(file)).locate('policies')
-    const fault = { path: place, message: `policies: ${thrown.message}` }
-    return [toDiagnostic(fault, 'error', 'CONFIG_INVALID')]
+    const error = { path: place, message: `policies: ${thrown.message}` }
+    return [toDiagnostic(error, 'error', 'CONFIG_INVALID')]
   }
 }
 
@@ -139,10 +139,10 @@ export async function lintReferences(file: string): Promise<Diagnostic[]> {
 async function deploymentDiagnostics(
   file: string,
   read: ConfigFiles | undefined,
-  { policies, faults }: LoadedPolicies,
-): Promise<Diagnostic[]> {
+  { policies, errors }: LoadedPolicies,
+): Promise<LintDiagnostic[]> {
   // A policy that failed to load must not be reported again as missing.
-  if (read === undefined || faults.length > 0) return []
+  if (read === undefined || errors.length > 0) return []
   const yaml = await readYaml(file)
   const error = (where: string, message: string) =>
     toDiagnostic(
@@ -158,16 +158,16 @@ async function deploymentDiagnostics(
     return []
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
-    return thrown.faults.map((fault) => error(fault.path, fault.message))
+    return thrown.errors.map((problem) => error(problem.path, problem.message))
   }
 }
 
-/** Converts a fault whose `path` is `file:line:column` and whose message may start with a field. */
+/** Converts an error whose `path` is `file:line:column` and whose message may start with a field. */
 export function toDiagnostic(
-  { path: place, message }: Fault,
-  severity: Diagnostic['severity'],
-  code: Diagnostic['code'],
-): Diagnostic {
+  { path: place, message }: Diagnostic,
+  severity: LintDiagnostic['severity'],
+  code: LintDiagnostic['code'],
+): LintDiagnostic {
   const [, file = place, line = '0', column = '0'] = /^(.*):(\d+):(\d+)$/s.exec(place) ?? []
   const [, inside = '', rest = message] = /^([\w.[\]"-]+): (.*)$/s.exec(message) ?? []
   const at = { file, line: Number(line), column: Number(column), path: inside }
@@ -175,7 +175,7 @@ export function toDiagnostic(
 }
 
 /** Deduplicates diagnostics and sorts them by file and position. */
-export function inOrder(diagnostics: readonly Diagnostic[]): Diagnostic[] {
+export function inOrder(diagnostics: readonly LintDiagnostic[]): LintDiagnostic[] {
   const texts = new Map(diagnostics.map((diagnostic) => [JSON.stringify(diagnostic), diagnostic]))
   return [...texts.values()].sort(
     (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,

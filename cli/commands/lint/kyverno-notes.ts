@@ -7,8 +7,8 @@ import {
   readDocuments,
   type SourceObject,
 } from '#shared/policy/document/read.ts'
-import { Faults, formatPath, own, type Path } from '#shared/policy/document/shape.ts'
-import type { PolicyFault } from '#shared/policy/types.ts'
+import { Diagnostics, formatPath, own, type Path } from '#shared/policy/document/shape.ts'
+import type { PolicyError } from '#shared/policy/types.ts'
 
 /** A field that Kyverno accepts but ignores, with a note on what Countersign does with it. */
 interface UnenforcedField {
@@ -70,12 +70,12 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
 ]
 
 /** Warnings about fields that Kyverno does not enforce, and about its deprecated API version. */
-export function kyvernoNotes(files: readonly TextFile[]): PolicyFault[] {
+export function kyvernoNotes(files: readonly TextFile[]): PolicyError[] {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>
-      // Faults are discarded here because the loader reports them.
-      objectsOf(document, new Faults()).flatMap((object) =>
-        notesOf(object).map(({ at, message }): PolicyFault => {
+      // Errors are discarded here because the loader reports them.
+      objectsOf(document, new Diagnostics()).flatMap((object) =>
+        notesOf(object).map(({ at, message }): PolicyError => {
           const place = placeOf(document, { code: 'POLICY_NOTE', path: at, message, at: 'key' })
           return { code: 'POLICY_NOTE', file, ...place, path: formatPath(at), message }
         }),

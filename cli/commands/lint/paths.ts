@@ -4,8 +4,8 @@ import { fileNote, leftOutNotes } from '#cli/config/left-out.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { readTest } from '../test/document.ts'
 import {
-  type Diagnostic,
   inOrder,
+  type LintDiagnostic,
   type LintResult,
   lintConfig,
   lintFiles,
@@ -45,7 +45,7 @@ export async function lintPaths(
     // A config is checked even if the paths hold nothing to be read with it.
     ...(results.length === 0 && named !== undefined ? (await lintConfig(named)).diagnostics : []),
     ...results.flatMap((each) => each.diagnostics),
-    ...notes.map((note): Diagnostic => ({ severity: 'warning', ...note })),
+    ...notes.map((note): LintDiagnostic => ({ severity: 'warning', ...note })),
   ]
   // A config that the user names may be there for its keys alone.
   const isWhole = settings !== undefined && paths.some((each) => isSame(each, settings.policies))
@@ -76,15 +76,15 @@ function byTest(files: readonly string[], tests: readonly string[]): string[][] 
   return [...groups.values()]
 }
 
-async function testDiagnostics(file: string): Promise<Diagnostic[]> {
+async function testDiagnostics(file: string): Promise<LintDiagnostic[]> {
   try {
     await readTest(file)
     return []
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
-    const { faults, message } = thrown
-    return (faults.length > 0 ? faults : [{ path: file, message }]).map((fault) =>
-      toDiagnostic(fault, 'error', 'CONFIG_INVALID'),
+    const { errors, message } = thrown
+    return (errors.length > 0 ? errors : [{ path: file, message }]).map((error) =>
+      toDiagnostic(error, 'error', 'CONFIG_INVALID'),
     )
   }
 }

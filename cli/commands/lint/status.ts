@@ -3,7 +3,7 @@ import { isRecord, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
-import { Faults, own } from '#shared/policy/document/shape.ts'
+import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 
 /**
  * The image policies in these files as the API server would store them: with the CRD's defaults and
@@ -13,7 +13,7 @@ import { Faults, own } from '#shared/policy/document/shape.ts'
 export function withStatus(files: readonly TextFile[]): object[] {
   return files.flatMap(({ text }) =>
     readDocuments(text).documents.flatMap((document) =>
-      objectsOf(document, new Faults()).flatMap(({ value }) => {
+      objectsOf(document, new Diagnostics()).flatMap(({ value }) => {
         const isPolicy = String(own(value, 'apiVersion')).startsWith(`${POLICY_GROUP}/`)
         const kind = own(value, 'kind')
         if (!isPolicy || typeof kind !== 'string' || !isPolicyKind(kind)) return []

@@ -5,7 +5,7 @@ import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
 import { objectsOf, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
-import { Faults } from '#shared/policy/document/shape.ts'
+import { Diagnostics } from '#shared/policy/document/shape.ts'
 import { type MigrationNote, Origin, stringAt, textOf, valueAt } from './notes.ts'
 
 /** The objects in files, folders and standard input. What cannot be parsed may be a policy, and is told. */
@@ -23,12 +23,12 @@ export async function readSources(io: Io, paths: readonly string[]) {
   }
   const origins: Origin[] = []
   for (const { file, text } of files.values()) {
-    const { documents, faults } = readDocuments(text)
-    for (const { place, message } of faults) {
+    const { documents, errors } = readDocuments(text)
+    for (const { place, message } of errors) {
       notes.push({ level: 'omitted', file, ...place, path: '', message })
     }
     for (const document of documents) {
-      const found = new Faults()
+      const found = new Diagnostics()
       const objects = objectsOf(document, found).flatMap(itemsOf)
       origins.push(...objects.map((object) => new Origin(file, object)))
       for (const { path, message } of found.found) {

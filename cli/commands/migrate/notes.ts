@@ -1,5 +1,5 @@
 import type { SourceObject } from '#shared/policy/document/read.ts'
-import { Faults, formatPath, type Path, type Shape } from '#shared/policy/document/shape.ts'
+import { Diagnostics, formatPath, type Path, type Shape } from '#shared/policy/document/shape.ts'
 
 /**
  * `note`: a difference to know of. `closed`: a part has no counterpart, so the policy denies more.
@@ -57,10 +57,10 @@ export class Origin {
 
   /** The value in its shape. A field that is not understood may restrict, so then nothing is written. */
   read<T>(shape: Shape<T>, value: unknown): T | undefined {
-    const faults = new Faults()
-    const read = shape(value, [], faults)
-    for (const { path, message } of faults.found) this.at(...path).tell('omitted', message)
-    return faults.count === 0 ? read : undefined
+    const errors = new Diagnostics()
+    const read = shape(value, [], errors)
+    for (const { path, message } of errors.found) this.at(...path).tell('omitted', message)
+    return errors.count === 0 ? read : undefined
   }
 }
 

@@ -20,7 +20,7 @@ export interface WrittenPolicy {
 
 /**
  * Writes a plan as YAML and loads it. An attestor that does not load vouches for nothing; any other
- * fault leaves the policy unwritten. Both are told at the plan's origin.
+ * error leaves the policy unwritten. Both are told at the plan's origin.
  */
 export async function writePolicy(
   plan: PolicyPlan,
@@ -34,18 +34,18 @@ export async function writePolicy(
   for (;;) {
     const writer = new DemandWriter(unusable)
     const body = compact(kubernetesYaml(documentOf(plan, writer)))
-    const { faults } = await loadPolicies([{ name: plan.name, text: body }], options)
+    const { errors } = await loadPolicies([{ name: plan.name, text: body }], options)
     const attestors = writer.attestors.map(({ planned }) => planned)
-    if (faults.length === 0) return { text: `${headOf(plan)}${body}`, attestors }
+    if (errors.length === 0) return { text: `${headOf(plan)}${body}`, attestors }
     const before = unusable.size
-    for (const { path, message } of faults) {
+    for (const { path, message } of errors) {
       const attestor = attestors[Number(/^spec\.attestors\[(\d+)]/.exec(path)?.[1])]
       if (attestor === undefined || unusable.has(attestor)) continue
       unusable.add(attestor)
       unmet(attestor.origin, message)
     }
     if (unusable.size > before) continue
-    for (const { path, message } of faults) {
+    for (const { path, message } of errors) {
       plan.origin.tell('omitted', `the policy would not load: ${path}: ${message}`)
     }
     return undefined

@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
@@ -15,7 +15,7 @@ const PANES = [
 
 export type PlaygroundFiles = Partial<Record<(typeof PANES)[number][0], string[]>>
 
-/** The text of each editor. Faults in it are for the page to underline. Throws `CONFIG_INVALID`. */
+/** The text of each editor. Errors in it are for the page to underline. Throws `CONFIG_INVALID`. */
 export async function readPanes(io: Io, files: PlaygroundFiles) {
   const reader = new PathReader(io, Object.values(files).flat())
   const state: PlaygroundState = {}

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { packageRoot } from '#cli/common/package.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { TOUR } from '#cli/pages/playground/examples/webhooks.ts'

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises'
 import { Command, Option } from 'commander'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'

@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { REPORT_NAMED_FAULTS } from '#shared/limits/events.ts'
+import { REPORT_NAMED_ERRORS } from '#shared/limits/events.ts'
 import { OlderEvents } from './older-events.ts'
 import { type LogSink, readLog } from './read.ts'
 
@@ -15,17 +15,17 @@ export interface Reading {
   events: number
   decisions: number
   unreadable: number
-  /** The first place of each kind of fault in each file, as `file:line: message`. */
-  faults: string[]
+  /** The first place of each kind of error in each file, as `file:line: message`. */
+  errors: string[]
 }
 
 /** Reads files, or standard input for `-`. Throws `CONFIG_INVALID` for one that cannot be read. */
 export async function readLogs(
   io: Io,
   files: readonly string[],
-  into: Omit<LogSink, 'fault'>,
+  into: Omit<LogSink, 'addError'>,
 ): Promise<Reading> {
-  const reading: Reading = { events: 0, decisions: 0, unreadable: 0, faults: [] }
+  const reading: Reading = { events: 0, decisions: 0, unreadable: 0, errors: [] }
   const older = new OlderEvents(into.event)
   for (const file of files) {
     const name = file === '-' ? STDIN : file
@@ -40,11 +40,11 @@ export async function readLogs(
         older.addDecision(record)
         into.decision(record)
       },
-      fault(message, line) {
+      addError(message, line) {
         reading.unreadable++
-        if (told.has(message) || reading.faults.length === REPORT_NAMED_FAULTS) return
+        if (told.has(message) || reading.errors.length === REPORT_NAMED_ERRORS) return
         told.add(message)
-        reading.faults.push(`${name}${line === undefined ? '' : `:${line}`}: ${message}`)
+        reading.errors.push(`${name}${line === undefined ? '' : `:${line}`}: ${message}`)
       },
     }
     try {
@@ -64,17 +64,17 @@ function opened(file: string): AsyncIterable<Uint8Array> {
 }
 
 function unreadableFile(file: string, thrown: unknown): unknown {
-  const isFault = thrown instanceof Error && 'code' in thrown
-  if (thrown instanceof AdmissionError || !isFault) return thrown
+  const isError = thrown instanceof Error && 'code' in thrown
+  if (thrown instanceof AdmissionError || !isError) return thrown
   const isCut = thrown.code === 'Z_BUF_ERROR'
   return badInput(`cannot read ${file}: ${isCut ? 'its gzip is cut' : fileReason(thrown)}`)
 }
 
 /** What a report of these logs may lack, a sentence each. */
-export function gapsOf({ events, unreadable, faults }: Reading): string[] {
+export function gapsOf({ events, unreadable, errors }: Reading): string[] {
   const hint =
     'functions log them unless their config says events: {log: false}, and a query must return @message'
   const none = unreadable > 0 ? 'no event found' : `no event found: ${hint}`
   const count = `${unreadable} ${unreadable === 1 ? 'line or event' : 'lines or events'} could not be read`
-  return [...(events === 0 ? [none] : []), ...(unreadable > 0 ? [count] : []), ...faults]
+  return [...(events === 0 ? [none] : []), ...(unreadable > 0 ? [count] : []), ...errors]
 }

@@ -3,7 +3,7 @@ import { isRecord } from '#shared/json.ts'
 import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/events.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { isEvent } from './event-guard.ts'
-import { type LogFault, LogScanner } from './scanner.ts'
+import { type LogError, LogScanner } from './scanner.ts'
 import { isGzip, textOf } from './text-stream.ts'
 
 /** Takes what a log holds. */
@@ -12,10 +12,10 @@ export interface LogSink {
   /** A `decision` line, unchecked. */
   decision(record: Readonly<Record<string, unknown>>): void
   /** A place that may have held an event. It is told at most once for a line. */
-  fault(message: string, line: number | undefined): void
+  addError(message: string, line: number | undefined): void
 }
 
-const FAULTS: Readonly<Record<LogFault | 'event' | 'batch' | 'nesting', string>> = {
+const ERRORS: Readonly<Record<LogError | 'event' | 'batch' | 'nesting', string>> = {
   cut: 'the record is cut, or is not valid JSON',
   encoding: 'the line is not UTF-8; save the log as UTF-8 or UTF-16',
   dev: 'the text of countersign dev has no events; run countersign dev -o json > dev.log',
@@ -41,7 +41,7 @@ export async function readLog(bytes: AsyncIterable<Uint8Array>, sink: LogSink): 
   const records = new Records(sink)
   const scanner = new LogScanner({
     value: (value, line) => records.take(value, 0, line),
-    fault: (fault, line) => records.fault(fault, line),
+    addError: (error, line) => records.addError(error, line),
   })
   for await (const piece of textOf(bytes)) scanner.push(piece)
   scanner.end()
@@ -62,14 +62,14 @@ class Records {
   }
 
   take(value: unknown, depth: number, line: number): void {
-    if (depth > REPORT_MAX_NESTING) this.fault('nesting', line)
+    if (depth > REPORT_MAX_NESTING) this.addError('nesting', line)
     else if (typeof value === 'string') this.#text(value, depth + 1, line)
     else if (Array.isArray(value)) for (const item of value) this.take(item, depth + 1, line)
     else if (isRecord(value)) this.#record(value, depth + 1, line)
   }
 
-  fault(fault: keyof typeof FAULTS, line: number): void {
-    if (line !== this.#faultyLine) this.#sink.fault(FAULTS[fault], line)
+  addError(error: keyof typeof ERRORS, line: number): void {
+    if (line !== this.#faultyLine) this.#sink.addError(ERRORS[error], line)
     this.#faultyLine = line
   }
 
@@ -77,18 +77,18 @@ class Records {
     if (this.#lacksPage) {
       const message =
         'the log ends with a NextToken, so pages are missing; leave out --max-items, --limit and --no-paginate'
-      this.#sink.fault(message, undefined)
+      this.#sink.addError(message, undefined)
     }
     const { returned, matched } = this.#insights
     if (returned === 0 || returned >= matched) return
     const message = `Logs Insights returned ${returned} of ${matched} matching lines; raise the query's limit or shorten its time`
-    this.#sink.fault(message, undefined)
+    this.#sink.addError(message, undefined)
   }
 
   #record(record: Record<string, unknown>, depth: number, line: number): void {
     if (record.event === 'policy') {
       if (isEvent(record)) this.#sink.event(record)
-      else this.fault('event', line)
+      else this.addError('event', line)
     } else if (record.event === 'decision') {
       this.#sink.decision(record)
     } else if (record.field === '@message') {
@@ -107,12 +107,12 @@ class Records {
   #text(text: string, depth: number, line: number): void {
     const plain = PACKED.test(text) ? unpacked(text) : text
     if (plain === undefined) {
-      this.fault('batch', line)
+      this.addError('batch', line)
       return
     }
     new LogScanner({
       value: (value) => this.take(value, depth, line),
-      fault: (fault) => this.fault(fault, line),
+      addError: (error) => this.addError(error, line),
     }).end(`${plain}\n`)
   }
 }

@@ -3,13 +3,13 @@ import { extentOf, parsedJson, stringEnd } from './json-extent.ts'
 import { NO_TEXT } from './text-stream.ts'
 
 /** Why a place in a log gave no record. */
-export type LogFault = 'cut' | 'encoding' | 'dev'
+export type LogError = 'cut' | 'encoding' | 'dev'
 
 /** Takes what a scanner finds. Lines count from 1. */
 export interface ScannerSink {
   /** A JSON object, or a string that holds JSON or a compressed batch. */
   value(value: unknown, line: number): void
-  fault(fault: LogFault, line: number): void
+  addError(error: LogError, line: number): void
 }
 
 const STARTS = new RegExp(
@@ -50,7 +50,7 @@ export class LogScanner {
   #triedLine = 0
   /** Objects that were too large, and whose end has not come yet. */
   #entered = 0
-  /** Up to here `#text` is part of a fault that was told. */
+  /** Up to here `#text` is part of an error that was told. */
   #toldUpTo = -1
   /** Up to here `#text` is a broken record of ours, whose strings others have written. */
   #ownUpTo = -1
@@ -68,7 +68,7 @@ export class LogScanner {
     this.#text += piece
     this.#isLast = true
     this.#scan()
-    if (this.#entered > 0) this.#fault('cut', 0)
+    if (this.#entered > 0) this.#addError('cut', 0)
   }
 
   #scan(): void {
@@ -109,8 +109,8 @@ export class LogScanner {
     if (groups.packed) return this.#string(at, search(END_OF_BASE64, text, at), String)
     if (groups.close) this.#entered = Math.max(0, this.#entered - 1)
     else if (groups.more) this.#sink.value({ events: [], nextToken: start }, this.#line)
-    else if (groups.dev) this.#fault('dev', at)
-    else this.#fault(groups.binary ? 'encoding' : 'cut', at)
+    else if (groups.dev) this.#addError('dev', at)
+    else this.#addError(groups.binary ? 'encoding' : 'cut', at)
     return at + start.length
   }
 
@@ -144,7 +144,7 @@ export class LogScanner {
     const text = this.#text
     // Indented JSON is told by the line where it breaks off, and not where it starts.
     const lines = text[at + 1] === '\n' ? text.slice(at, end).trimEnd().split('\n').length - 1 : 0
-    this.#fault(text[end] === NO_TEXT ? 'encoding' : 'cut', at, lines)
+    this.#addError(text[end] === NO_TEXT ? 'encoding' : 'cut', at, lines)
     this.#toldUpTo = Math.max(this.#toldUpTo, end - 1)
     if (OWN_RECORD.test(text.slice(at, at + OVERLAP))) this.#ownUpTo = end
     return at + 1
@@ -161,8 +161,8 @@ export class LogScanner {
     return this.#text.length - at <= REPORT_MAX_RECORD_CHARS
   }
 
-  #fault(fault: LogFault, at: number, linesBelow = 0): void {
-    if (at > this.#toldUpTo) this.#sink.fault(fault, this.#line + linesBelow)
+  #addError(error: LogError, at: number, linesBelow = 0): void {
+    if (at > this.#toldUpTo) this.#sink.addError(error, this.#line + linesBelow)
   }
 }
 

@@ -1,11 +1,11 @@
 import { readFileSync, statSync } from 'node:fs'
-import { refuseInterrupted } from '#cli/common/faults.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText, encodeLike, encodingOf } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import type { InputFault } from '#shared/apiserver/source.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
 import { unifiedDiff } from '#shared/scan/fix/diff.ts'
 import { fixFiles } from '#shared/scan/fix/files.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
@@ -36,27 +36,27 @@ export async function fixOnDisk(
       diff,
     }
   }
-  const { saved, faults } = await saveAll(io, changes)
+  const { saved, errors } = await saveAll(io, changes)
   const texts = new Map(saved.map((change) => [change.name, change.after]))
   const files = input.files.map(({ name, text }) => ({ name, text: texts.get(name) ?? text }))
-  const fixed = { ...input, files, faults: [...(input.faults ?? []), ...faults] }
-  const report = faults.length === 0 ? after : await scan(fixed)
+  const fixed = { ...input, files, errors: [...(input.errors ?? []), ...errors] }
+  const report = errors.length === 0 ? after : await scan(fixed)
   return noted(fixed, report, [...left, summary('fixed', saved)])
 }
 
 async function saveAll(io: Io, changes: readonly Change[]) {
   const saved: Change[] = []
-  const faults: InputFault[] = []
+  const errors: InputError[] = []
   for (const change of changes) {
     refuseInterrupted(io.signal)
     try {
       await save(change)
       saved.push(change)
     } catch (thrown) {
-      faults.push({ message: `${change.name} was not fixed: ${fileReason(thrown)}` })
+      errors.push({ message: `${change.name} was not fixed: ${fileReason(thrown)}` })
     }
   }
-  return { saved, faults }
+  return { saved, errors }
 }
 
 async function save({ name, before, after }: Change): Promise<void> {
@@ -70,7 +70,7 @@ async function save({ name, before, after }: Change): Promise<void> {
 /** git compares bytes, so the byte order mark is put back, and it follows no link. */
 function diffOf(changes: readonly Change[]) {
   const diff: string[] = []
-  const notes: InputFault[] = []
+  const notes: InputError[] = []
   for (const { name, before, after } of changes) {
     const bytes = readFileSync(name)
     const stored = (text: string) => encodeLike(bytes, text).toString()
@@ -81,13 +81,13 @@ function diffOf(changes: readonly Change[]) {
   return { diff, notes }
 }
 
-function summary(verb: string, changes: readonly Change[]): InputFault {
+function summary(verb: string, changes: readonly Change[]): InputError {
   const fixed = changes.reduce((sum, change) => sum + change.fixed, 0)
   return { message: `${verb} ${counted(fixed, 'field')} in ${counted(changes.length, 'file')}` }
 }
 
 /** The input gets the notes too, so that a further scan of it keeps them. */
-function noted(input: ScanInput, report: ScanReport, notes: readonly InputFault[]): ScanDelivery {
+function noted(input: ScanInput, report: ScanReport, notes: readonly InputError[]): ScanDelivery {
   const notices = notes.map((note): ScanNotice => ({ ...note, type: 'info' }))
   return {
     input: { ...input, notices: [...(input.notices ?? []), ...notices] },

@@ -48,7 +48,7 @@ export async function readScanInput(
     baseline: await baselineOf(job),
     isForBaseline: flags.writeBaseline !== undefined,
     minor: settings.minor ?? minorOf(project.kubernetes),
-    faults: omissions.faults(),
+    errors: omissions.errors(),
     notices: [
       ...project.notices,
       ...libraries.notices,

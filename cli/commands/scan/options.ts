@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { operationOf } from '#cli/common/flags.ts'
 import { contradictionIn } from '#shared/apiserver/input/flags.ts'
 import { userNamed } from '#shared/apiserver/input/user.ts'

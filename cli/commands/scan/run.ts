@@ -1,4 +1,4 @@
-import { refuseInterrupted } from '#cli/common/faults.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import type { ScanInput } from '#shared/scan/input.ts'

@@ -17,7 +17,7 @@ export async function keepScanning(
       if (flags.project) for (const file of configs) watch.file(file)
       await scan(watch).catch((thrown: unknown) => {
         printError(io, 'countersign scan', thrown)
-        for (const file of filesAtFault(thrown)) watch.file(file)
+        for (const file of failingFiles(thrown)) watch.file(file)
       })
       const time = new Date().toTimeString().slice(0, 'hh:mm:ss'.length)
       if (!flags.quiet) io.err(`\n${time} watching for changes; Ctrl-C ends\n\n`)
@@ -30,8 +30,8 @@ export async function keepScanning(
   return 2
 }
 
-/** A project that does not load cannot say which files it has, but its faults can. */
-function filesAtFault(thrown: unknown): string[] {
-  const faults = thrown instanceof AdmissionError ? thrown.faults : []
-  return faults.map(({ path }) => path.replace(/(:\d+)+$/, ''))
+/** A project that does not load cannot say which files it has, but its errors can. */
+function failingFiles(thrown: unknown): string[] {
+  const errors = thrown instanceof AdmissionError ? thrown.errors : []
+  return errors.map(({ path }) => path.replace(/(:\d+)+$/, ''))
 }

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { listen } from '#cli/common/listen.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
-import { logFault } from '#functions/adapters/log.ts'
+import { logError } from '#functions/adapters/log.ts'
 import type { EnvVars, Platform, ServerBundles } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -138,7 +138,7 @@ class ServerApp implements App {
       this.bundle = await this.#app.refresh?.()
       this.#hadPolicies ||= this.bundle?.hasPolicies ?? true
     } catch (thrown) {
-      logFault(this.#platform.log, thrown, 'refreshing the policies')
+      logError(this.#platform.log, thrown, 'refreshing the policies')
     }
   }
 

@@ -1,5 +1,5 @@
 import cluster, { type Worker } from 'node:cluster'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { explainListening } from '#cli/common/listen.ts'
 import { formatDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/runtimes/node.ts'

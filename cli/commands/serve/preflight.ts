@@ -1,7 +1,7 @@
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type EnvVars, missingVariables, toSecret } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
 import type { TlsFiles } from './tls.ts'
 
@@ -13,26 +13,26 @@ export function refuseUnfit(config: Config, env: EnvVars, tls: TlsFiles | undefi
   const missing = new Set(missingVariables(config, env))
   const { key } = config.outcomes
   const secrets = key.kind === 'secrets' ? key.secrets : []
-  const faults: Fault[] = [...missing]
+  const errors: Diagnostic[] = [...missing]
     .filter((name) => !secrets.some((secret) => secret.env === name))
     .map((path) => ({ path, message: 'is not set, but the config names this variable' }))
   for (const { id, env: name } of secrets) {
     try {
       secretKeyRing([toSecret(id, name, env)], nodeHash)
     } catch (thrown) {
-      const [fault] = toAdmissionError(thrown, 'reading the sealing key').faults
-      const reason = missing.has(name) ? 'is not set' : (fault?.message ?? 'is not base64')
+      const [error] = toAdmissionError(thrown, 'reading the sealing key').errors
+      const reason = missing.has(name) ? 'is not set' : (error?.message ?? 'is not base64')
       const message = `${reason}; make the sealing secret with \`openssl rand -base64 32\`, and give every replica the same`
-      faults.push({ path: name, message })
+      errors.push({ path: name, message })
     }
   }
   for (const [at, { name, mtls }] of config.clusters.entries()) {
     if (mtls === undefined || tls?.clientCa !== undefined) continue
     const message = `${name} would always be refused: client certificates need TLS and --client-ca`
-    faults.push({ path: `clusters[${at}].mtls`, message })
+    errors.push({ path: `clusters[${at}].mtls`, message })
   }
   if (config.policyBundle?.source.kind === 'r2') {
-    faults.push({ path: 'policyBundle.r2', message: 'only a Worker can read it; use url or s3' })
+    errors.push({ path: 'policyBundle.r2', message: 'only a Worker can read it; use url or s3' })
   }
-  if (faults.length > 0) throw new AdmissionError('CONFIG_INVALID', 'not started', { faults })
+  if (errors.length > 0) throw new AdmissionError('CONFIG_INVALID', 'not started', { errors })
 }

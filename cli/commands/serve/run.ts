@@ -7,7 +7,7 @@ import { packageVersion } from '#cli/common/package.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { type Env, INTERNAL_ERROR, respond, textReply, toApp } from '#functions/middleware/http.ts'
 import type { NodeServer } from '#functions/runtimes/node.ts'
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
@@ -102,7 +102,7 @@ async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
 
 function logNotes(
   log: LogPort,
-  warnings: readonly Fault[],
+  warnings: readonly Diagnostic[],
   { clusters }: Config,
   { tlsFiles }: ServeSettings,
 ): void {

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { hostOf, portOf, wholeNumber } from '#cli/common/listen.ts'
 import { MAX_SHUTDOWN_SECONDS, MAX_WORKERS } from '#shared/limits/server.ts'
 import type { TlsFiles } from './tls.ts'

@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import {

@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isHostOnly, plainHosts } from '#cli/common/plain-http.ts'
 import type { PushTarget } from '#cli/signing/connection.ts'

@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { type KeySigner, kmsSigner, localSigner } from '#cli/signing/keys.ts'
 import { AdmissionError } from '#shared/errors.ts'

@@ -1,4 +1,4 @@
-import { plainHttpHint } from '#cli/common/faults.ts'
+import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { print } from '#cli/common/output.ts'
 import type { Claim } from './claim.ts'
@@ -77,7 +77,7 @@ export class SigningReport {
   }
 }
 
-/** Says what a fault of the registry calls for, as the end of its message. */
+/** Says what an error of the registry calls for, as the end of its message. */
 export function hintOf(reason: string): string {
   if (reason.includes('its token service is at')) return '; this command takes it as --token-host'
   if (reason.endsWith('there is no credential for it')) return '; log in with docker login'

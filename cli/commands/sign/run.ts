@@ -1,4 +1,4 @@
-import { refuseInterrupted } from '#cli/common/faults.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { OCI_EMPTY } from '#cli/signing/attach.ts'
@@ -21,7 +21,7 @@ import { ephemeralKey } from './sigstore/signer.ts'
 
 export { attestationClaim, signatureClaim } from './claim.ts'
 
-/** Runs `sign` or `attest`. Throws for a fault that comes before the first signature. */
+/** Runs `sign` or `attest`. Throws for an error that comes before the first signature. */
 export async function signImages(
   io: Io,
   named: readonly string[],
@@ -98,7 +98,7 @@ async function planOf(io: Io, claim: Claim, options: SigningOptions): Promise<Si
   }
 }
 
-/** Signs in order up to the first fault, and then sees to it that what was pushed stays listed. */
+/** Signs in order up to the first error, and then sees to it that what was pushed stays listed. */
 async function signEach(
   subjects: readonly SigningSubject[],
   sign: (subject: SigningSubject) => Promise<PushedSignature>,

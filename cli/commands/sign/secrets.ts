@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { boundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText } from '#cli/files/encoding.ts'

@@ -1,9 +1,9 @@
-import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { stringAt } from '#shared/apiserver/fields.ts'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
-import type { InputFault, InputObject } from '#shared/apiserver/source.ts'
+import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
 import { PathReader } from './paths.ts'
@@ -11,7 +11,7 @@ import { unsubmittedAmong, unsubmittedNote } from './unsubmitted.ts'
 
 export type GivenObjects = Record<'manifests' | 'old' | 'cluster', InputObject[]>
 
-/** Reads the objects that the command line names. Throws `CONFIG_INVALID` with the faults of all files. */
+/** Reads the objects that the command line names. Throws `CONFIG_INVALID` with the errors of all files. */
 export async function readGiven(
   io: Io,
   options: SimulateOptions,
@@ -20,11 +20,11 @@ export async function readGiven(
   const { filename, old = [], paths, with: held = [], answers, patch, body, ca } = options
   const named = [...filename, ...old, ...paths, ...held, answers, patch, body, ca]
   const reader = new PathReader(io, named)
-  const faults: InputFault[] = []
-  const read = (names: readonly string[]) => objectsOf(reader.read(names), faults)
+  const errors: InputError[] = []
+  const read = (names: readonly string[]) => objectsOf(reader.read(names), errors)
   const [manifests, stored, ofPaths] = [await read(filename), await read(old), await read(paths)]
   const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(held))] }
-  refuseFaults(faults)
+  throwIfErrors(errors)
   if (given.manifests.length === 0) throw badInput(`-f ${filename.join(', ')}: no objects`)
   if (old.length > 0 && given.old.length === 0)
     throw badInput(`--old ${old.join(', ')}: no objects`)
@@ -48,20 +48,20 @@ function endsWithConfiguration(manifests: readonly InputObject[]): boolean {
 
 async function objectsOf(
   files: AsyncIterable<TextFile>,
-  faults: InputFault[],
+  errors: InputError[],
 ): Promise<InputObject[]> {
   const found: InputObject[][] = []
   for await (const { file, text } of files) {
     // A kubectl that failed prints nothing, and an empty cluster would admit everything.
     if (text.trim() === '') throw badInput(`${file} is empty`)
     const read = readObjects(file, text)
-    faults.push(...(/kind\W+Secret\b/.test(text) ? read.faults.map(withoutQuote) : read.faults))
+    errors.push(...(/kind\W+Secret\b/.test(text) ? read.errors.map(withoutQuote) : read.errors))
     found.push(read.objects)
   }
   return found.flat()
 }
 
 /** The parser quotes what it cannot read, such as an unquoted password that starts with `*` or `!`. */
-function withoutQuote({ message, place }: InputFault): InputFault {
+function withoutQuote({ message, place }: InputError): InputError {
   return { message: message.replace(/[*!&|>]\S+|(?<=: )".*/g, HIDDEN), place }
 }

@@ -1,8 +1,8 @@
-import { badInput, suggestion } from '#cli/common/faults.ts'
-import { httpsAnswerer } from '#cli/http/webhook-client.ts'
-import type { Answerer, HookCall, HookReply } from '#shared/apiserver/answerer.ts'
+import { badInput, suggestion } from '#cli/common/errors.ts'
+import { createHttpsClient } from '#cli/http/webhook-client.ts'
 import type { ClusterState } from '#shared/apiserver/context.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
+import type { HookCall, HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { isJsonObject } from '#shared/json.ts'
 import { readCaBundle } from '../webhooks/ca.ts'
 import { type GivenHook, serviceAt } from './hooks.ts'
@@ -10,7 +10,7 @@ import type { SimulateOptions } from './options.ts'
 
 /** Calls real webhooks, as far as the options allow. */
 export interface WebhookNetwork {
-  answer: Answerer
+  answer: WebhookClient
   /** Says what the cluster holds for the calls that follow. */
   use(cluster: ClusterState): void
   isForwarded(call: HookCall): boolean
@@ -26,9 +26,9 @@ export async function webhookNetwork(
   const forwards = new Map(options.service?.map((text) => forwardOf(text, hooks)))
   const forwardTo = (url: string) => forwards.get(serviceAt(url)?.service ?? '')
   const ca = options.ca === undefined ? undefined : await readCaBundle(options.ca, Date.now())
-  const https = httpsAnswerer({ connectTo: ({ href }) => forwardTo(href) })
+  const https = createHttpsClient({ connectTo: ({ href }) => forwardTo(href) })
   let cluster: ClusterState | undefined
-  const answer: Answerer = async (call) => {
+  const answer: WebhookClient = async (call) => {
     const forward = forwardTo(call.url)
     const { service } = serviceAt(call.url) ?? {}
     if (!forward && (call.isService || service)) return serviceReply(service, cluster)

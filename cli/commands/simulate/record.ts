@@ -1,7 +1,7 @@
-import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
 import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
 import { objectAt, stringAt, withFields } from '#shared/apiserver/fields.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
+import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import { parseLeniently, withoutByteOrderMark } from '#shared/apiserver/webhooks/go-json.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'

@@ -1,4 +1,3 @@
-import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
 import { fieldAt, objectAt, withMetadata } from '#shared/apiserver/fields.ts'
 import { admittedAs } from '#shared/apiserver/input/request.ts'
 import type {
@@ -8,6 +7,7 @@ import type {
   TraceStep,
 } from '#shared/apiserver/trace.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
+import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { HIDDEN, type Mask } from './mask.ts'
 import type { Secrecy } from './secrecy.ts'

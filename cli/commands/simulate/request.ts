@@ -1,4 +1,4 @@
-import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { operationOf } from '#cli/common/flags.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
@@ -47,8 +47,8 @@ async function valueGiven(
   if (given === undefined) return undefined
   const isInline = /^\s*([[{]|$)|:\s/.test(given)
   const { file, text } = isInline ? { file: flag, text: given } : await readInput(io, given)
-  const { documents, faults } = readInputDocuments(file, text)
-  refuseFaults(faults)
+  const { documents, errors } = readInputDocuments(file, text)
+  throwIfErrors(errors)
   if (documents.length !== 1)
     throw badInput(`${file}: expected one document, found ${documents.length}`)
   return documents[0]?.value

@@ -1,17 +1,17 @@
 import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
 import { configIn } from '#cli/config/default-path.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
-import type { Answerer } from '#shared/apiserver/answerer.ts'
-import { type ScriptedAnswer, scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient, type ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
 import type { ClusterState } from '#shared/apiserver/context.ts'
 import { overallVerdict, simulationData } from '#shared/apiserver/display/data.ts'
 import { simulate } from '#shared/apiserver/input/simulate.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { minorOf, versionNotes } from '../webhooks/version.ts'
 import { jsonText, yamlText } from './data.ts'
@@ -35,12 +35,12 @@ const EXIT_CODES = { admitted: 0, refused: 1, undecided: 2 } as const
 export async function runSimulation(io: Io, options: SimulateOptions): Promise<ExitCode> {
   const session: SimulateSession = { io, options, notes: new Set(), secrecy: new Secrecy() }
   try {
-    const { simulations, faults, unsubmitted } = await play(session)
+    const { simulations, errors, unsubmitted } = await play(session)
     // An unknown kind may be due to a CRD that was refused, so refusals are still shown.
     const verdict = overallVerdict(simulations)
-    if (faults.length === 0 || verdict === 'refused')
+    if (errors.length === 0 || verdict === 'refused')
       await report(simulations, unsubmitted, session)
-    refuseFaults(faults)
+    throwIfErrors(errors)
     return EXIT_CODES[verdict]
   } catch (thrown) {
     throw thrown instanceof AdmissionError ? shownError(thrown, session.secrecy) : thrown
@@ -72,7 +72,7 @@ async function play(session: SimulateSession) {
     network.use(state)
     own?.lookups.use(state)
   }
-  const answer = untilAborted(answererOf(scripts, own?.answer, network), io.signal)
+  const answer = untilAborted(createWebhookClient(scripts, own?.answer, network), io.signal)
   io.signal.addEventListener('abort', network.close)
   try {
     const input = { ...settings, manifests, old, cluster, minor, onRequest }
@@ -105,19 +105,19 @@ function protectInputs(
 }
 
 /** The most specific wins: an answer by name, a `--service`, our functions, `*`, the webhook's URL. */
-function answererOf(
+function createWebhookClient(
   { '*': others = [], ...named }: Record<string, ScriptedAnswer[]>,
-  own: Answerer | undefined,
+  own: WebhookClient | undefined,
   network: WebhookNetwork,
-): Answerer {
-  const rest = scriptedAnswerer({ '*': others }, network.answer)
-  return scriptedAnswerer(named, (call) => {
+): WebhookClient {
+  const rest = createScriptedClient({ '*': others }, network.answer)
+  return createScriptedClient(named, (call) => {
     if (network.isForwarded(call)) return network.answer(call)
     return own && ownRoute(call.url) ? own(call) : rest(call)
   })
 }
 
-function untilAborted(answer: Answerer, signal: AbortSignal): Answerer {
+function untilAborted(answer: WebhookClient, signal: AbortSignal): WebhookClient {
   return async (call) =>
     (await isInterrupted(signal)) ? { by: 'nobody', type: 'timeout' } : answer(call)
 }
@@ -162,10 +162,10 @@ async function pageOf(
 }
 
 /** Messages about bad input quote it. */
-function shownError({ code, message, faults }: AdmissionError, secrecy: Secrecy): AdmissionError {
+function shownError({ code, message, errors }: AdmissionError, secrecy: Secrecy): AdmissionError {
   const mask = secrecy.maskOfAll()
   const shown = (text: string) => printable(mask.ownText(text))
   return new AdmissionError(code, printable(message), {
-    faults: faults.map((fault) => ({ path: printable(fault.path), message: shown(fault.message) })),
+    errors: errors.map((error) => ({ path: printable(error.path), message: shown(error.message) })),
   })
 }

@@ -1,9 +1,9 @@
-import { badInput, refuseFaults, suggestion } from '#cli/common/faults.ts'
+import { badInput, suggestion, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
 import { readAnswers, SHORTHANDS, shorthandAnswer } from '#shared/apiserver/input/answers.ts'
-import { MAX_LISTED_FAULTS } from '#shared/limits/review.ts'
+import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import type { GivenHook } from './hooks.ts'
 import type { SimulateOptions } from './options.ts'
 
@@ -31,12 +31,12 @@ export async function readScripts(
 
 async function scriptsOfFile(io: Io, path: string, names: readonly string[]): Promise<Scripts> {
   const { file, text } = await readInput(io, path)
-  const { scripts, places, faults } = readAnswers(file, text)
+  const { scripts, places, errors } = readAnswers(file, text)
   const strays = Object.keys(scripts).filter((name) => !isKnown(name, names))
-  refuseFaults([
-    ...faults,
+  throwIfErrors([
+    ...errors,
     ...strays
-      .slice(0, MAX_LISTED_FAULTS)
+      .slice(0, MAX_LISTED_ERRORS)
       .map((name) => ({ message: noSuchWebhook(name, names), place: places.get(name) })),
   ])
   return scripts

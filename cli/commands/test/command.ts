@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
-import { faultList } from '#cli/common/output.ts'
+import { listErrors } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { ioFor } from '#cli/common/terminal.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
@@ -74,7 +74,7 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
     tests.push(await runTest(file, { load, engine, pin, strict, signal: io.signal, warn }))
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
-  io.err(faultList(read?.trust.notes() ?? []))
+  io.err(listErrors(read?.trust.notes() ?? []))
   await writeOutput(ioFor(io, tests), options.outputFile, (to) => [
     rendered(to, options.output, tests),
   ])

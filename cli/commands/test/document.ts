@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
-import { toFault } from '#cli/config/policy-files.ts'
-import { countedFaults } from '#cli/files/faults.ts'
+import { toDiagnostic } from '#cli/config/policy-files.ts'
+import { countErrors } from '#cli/files/errors.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { filesBelow } from '#cli/files/walk.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import {
-  type FileFault,
+  type FileError,
   placeOf,
   readDocuments,
   readLookalikes,
@@ -17,7 +17,7 @@ import {
 } from '#shared/policy/document/read.ts'
 import {
   anything,
-  Faults,
+  Diagnostics,
   flag,
   formatPath,
   listOf,
@@ -88,9 +88,9 @@ const resultFields = {
   cloneSourceResource: optional(anything),
 }
 
-const result = object(resultFields, (fields, at, faults) => {
+const result = object(resultFields, (fields, at, errors) => {
   if (own(fields, 'result') === undefined && own(fields, 'status') === undefined) {
-    faults.add([...at, 'result'], 'Required value')
+    errors.add([...at, 'result'], 'Required value')
   }
 })
 
@@ -176,7 +176,7 @@ async function testsIn(where: string, name: string): Promise<string[]> {
 
 /**
  * Reads a test file and the optional countersign-test.yaml next to it. Throws `CONFIG_INVALID` with
- * `file:line:column` of every fault.
+ * `file:line:column` of every error.
  */
 export async function readTest(file: string): Promise<TestDocument> {
   const fields = await readShaped(file, testShape)
@@ -199,44 +199,44 @@ export async function readTest(file: string): Promise<TestDocument> {
 function timeOf(written: string, file: string): number {
   const at = Date.parse(written)
   if (!Number.isNaN(at)) return at
-  const faults = [{ path: file, message: `now: ${JSON.stringify(written)} is no time` }]
-  throw new AdmissionError('CONFIG_INVALID', `${file}: 1 fault`, { faults })
+  const errors = [{ path: file, message: `now: ${JSON.stringify(written)} is no time` }]
+  throw new AdmissionError('CONFIG_INVALID', `${file}: 1 fault`, { errors })
 }
 
 /** Reads a single-document file and validates it against a shape. */
 export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
   const { text: content } = await readText(file, 'CONFIG_INVALID')
-  const { documents, faults: syntax } = readDocuments(content)
+  const { documents, errors: syntax } = readDocuments(content)
   const [document, ...more] = documents
-  // A no-break space or its kin is named in place of the faults that follow from it.
-  const refusal = (faults: readonly Fault[]) => {
-    const lookalikes = readLookalikes(content).faults.map(placed)
-    return invalid(file, lookalikes.length > 0 ? lookalikes : faults)
+  // A no-break space or its kin is named in place of the errors that follow from it.
+  const refusal = (errors: readonly Diagnostic[]) => {
+    const lookalikes = readLookalikes(content).errors.map(placed)
+    return invalid(file, lookalikes.length > 0 ? lookalikes : errors)
   }
-  const placed = ({ message, place }: FileFault) =>
-    toFault({ code: 'POLICY_INVALID', file, ...place, path: '', message })
+  const placed = ({ message, place }: FileError) =>
+    toDiagnostic({ code: 'POLICY_INVALID', file, ...place, path: '', message })
   if (syntax.length > 0) throw refusal(syntax.map(placed))
   if (document === undefined || more.length > 0) {
     throw new AdmissionError('CONFIG_INVALID', `${file} has to hold one document`)
   }
-  const faults = new Faults()
-  const value = shape(document.value, [], faults)
-  if (value !== undefined && faults.count === 0) return value
-  throw refusal(located(file, document, faults))
+  const errors = new Diagnostics()
+  const value = shape(document.value, [], errors)
+  if (value !== undefined && errors.count === 0) return value
+  throw refusal(located(file, document, errors))
 }
 
-function located(file: string, document: SourceDocument, { found }: Faults): Fault[] {
-  return found.map((fault) =>
-    toFault({
-      code: fault.code,
+function located(file: string, document: SourceDocument, { found }: Diagnostics): Diagnostic[] {
+  return found.map((error) =>
+    toDiagnostic({
+      code: error.code,
       file,
-      ...placeOf(document, fault),
-      path: formatPath(fault.path),
-      message: fault.message,
+      ...placeOf(document, error),
+      path: formatPath(error.path),
+      message: error.message,
     }),
   )
 }
 
-function invalid(file: string, faults: readonly Fault[]): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', `${file}: ${countedFaults(faults)}`, { faults })
+function invalid(file: string, errors: readonly Diagnostic[]): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', `${file}: ${countErrors(errors)}`, { errors })
 }

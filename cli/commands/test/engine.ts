@@ -1,7 +1,7 @@
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { createEngine } from '#shared/engine/engine.ts'
-import type { EngineOptions } from '#shared/engine/isolate.ts'
+import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { AppliedPolicy, Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'

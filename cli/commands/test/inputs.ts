@@ -62,7 +62,7 @@ const clusterFile = object({
 })
 
 function unsupported(message: string): Shape<never> {
-  return (_, at, faults) => faults.add(at, message, 'POLICY_UNSUPPORTED')
+  return (_, at, errors) => errors.add(at, message, 'POLICY_UNSUPPORTED')
 }
 
 /** Reads all files that a test refers to. Errors carry the file and position. */
@@ -129,8 +129,8 @@ function documentsOf(file: string, content: string): JsonValue[] {
     return parseJsonOrYaml(content)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
-    const faults = thrown.faults.map((fault) => ({ ...fault, path: `${file}:${fault.path}` }))
-    throw new AdmissionError('CONFIG_INVALID', `${file}: ${thrown.message}`, { faults })
+    const errors = thrown.errors.map((error) => ({ ...error, path: `${file}:${error.path}` }))
+    throw new AdmissionError('CONFIG_INVALID', `${file}: ${thrown.message}`, { errors })
   }
 }
 

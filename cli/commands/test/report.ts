@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { faultList } from '#cli/common/output.ts'
+import { listErrors } from '#cli/common/output.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import { withLineEnds } from '#shared/reports/chunks.ts'
 import { type JunitCase, writeJunit } from '#shared/reports/junit.ts'
@@ -33,9 +33,9 @@ export function totalsOf(tests: readonly TestRun[]): Totals {
 /** Text output: a line per row, with the reason for each mismatch. */
 export function testText(io: Io, tests: readonly TestRun[]): string {
   const { bold, dim, red } = io.colors
-  const parts = tests.map(({ title, file, rows, others, error, faults = [] }) => {
+  const parts = tests.map(({ title, file, rows, others, error, faults: errors = [] }) => {
     const head = `${bold(title)} ${dim(file)}\n`
-    const wrong = error === undefined ? '' : `  ${red('error')} ${error}\n${faultList(faults)}`
+    const wrong = error === undefined ? '' : `  ${red('error')} ${error}\n${listErrors(errors)}`
     const left =
       others > 0 ? dim(`  ${counted(others, 'result')} of other policies left out\n`) : ''
     return `${head}${table(io, rows)}${left}${wrong}`

@@ -1,14 +1,14 @@
-import { toFault } from '#cli/config/policy-files.ts'
-import { countedFaults } from '#cli/files/faults.ts'
-import type { EngineOptions } from '#shared/engine/isolate.ts'
-import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { toDiagnostic } from '#cli/config/policy-files.ts'
+import { countErrors } from '#cli/files/errors.ts'
+import type { EngineOptions } from '#shared/engine/instance.ts'
+import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
 import { isJsonMode } from '#shared/policy/document/schema.ts'
-import { Faults, own } from '#shared/policy/document/shape.ts'
+import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { readTest, type TestDocument } from './document.ts'
 import { TestEngine } from './engine.ts'
@@ -25,7 +25,8 @@ export interface TestRun {
   others: number
   /** Why it could not be run at all. */
   error?: string
-  faults?: readonly Fault[]
+  /** The name is that of the member in `-o json`. */
+  faults?: readonly Diagnostic[]
 }
 
 export interface RunOptions {
@@ -53,14 +54,14 @@ export async function runTest(file: string, options: RunOptions): Promise<TestRu
     const rows = await rowsOfTest(test, options)
     return { file, title, ...rows }
   } catch (thrown) {
-    const { message, faults } = toAdmissionError(thrown, 'running the test')
+    const { message, errors } = toAdmissionError(thrown, 'running the test')
     return {
       file,
       title,
       rows: [],
       others: 0,
       error: message,
-      ...(faults.length > 0 && { faults }),
+      ...(errors.length > 0 && { faults: errors }),
     }
   }
 }
@@ -92,18 +93,18 @@ async function rowsOfTest(
   return { rows, others, error }
 }
 
-/** Loads the test's image policies; a fault in any of them fails the test. */
+/** Loads the test's image policies; an error in any of them fails the test. */
 async function policiesOf(inputs: Inputs, load: LoadOptions): Promise<readonly CompiledPolicy[]> {
-  const { policies, faults } = await loadPolicies(inputs.policies, {
+  const { policies, errors } = await loadPolicies(inputs.policies, {
     ...load,
     ignoreOtherKinds: true,
     jsonMode: true,
     // The Kyverno CLI also puts a namespaced policy without a namespace into `default`.
     defaultNamespace: load.defaultNamespace ?? 'default',
   })
-  if (faults.length === 0) return policies
-  const message = `${countedFaults(faults)} in its policies`
-  throw new AdmissionError('POLICY_INVALID', message, { faults: faults.map(toFault) })
+  if (errors.length === 0) return policies
+  const message = `${countErrors(errors)} in its policies`
+  throw new AdmissionError('POLICY_INVALID', message, { errors: errors.map(toDiagnostic) })
 }
 
 /**
@@ -146,7 +147,7 @@ function classifyPolicies({ policies }: Inputs) {
   const others = new Set<string>()
   for (const { text } of policies) {
     for (const document of readDocuments(text).documents) {
-      for (const { value } of objectsOf(document, new Faults())) {
+      for (const { value } of objectsOf(document, new Diagnostics())) {
         const key = keyOf(value)
         if (key === undefined) continue
         if (!isOurs(value)) others.add(key)

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { faultList, formatOption, print } from '#cli/common/output.ts'
+import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder, type TellNote } from '#cli/config/policy-files.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -69,7 +69,7 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
   const settings = await settingsOf(options, io.env)
   const warn = (note: string) => io.err(`countersign verify: ${note}\n`)
   const demands = await chosenDemands(image, options, settings, warn)
-  io.err(faultList(settings.notes()))
+  io.err(listErrors(settings.notes()))
   const attestors = demands.checks.map(({ attestor }) => attestor)
   for (const note of new Set(attestors.flatMap(notesOn))) warn(note)
   const live = await openClients(reference, attestors, {

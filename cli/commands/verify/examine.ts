@@ -1,5 +1,5 @@
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { createIsolate } from '#shared/engine/isolate.ts'
+import { createInstanceState } from '#shared/engine/instance.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -55,12 +55,12 @@ export async function examineImage(
   // The same session, so that nothing is downloaded twice.
   const live = async () => ({ verifier, registry: { session: () => session } })
   const outcomes = { onMissing: 'verify', lifetimeMs: 0 } as const
-  const inquiry = createIsolate({ policies, live, outcomes, now: Date.now }).inquiryFor({
+  const resolver = createInstanceState({ policies, live, outcomes, now: Date.now }).createResolver({
     cluster: CLUSTER,
     signal,
   })
   const pinned = reference.digest === undefined ? `${reference.text}@${digest}` : reference.text
-  const evaluate = (asked: readonly CompiledPolicy[]) => evaluateOnImage(asked, pinned, inquiry)
+  const evaluate = (asked: readonly CompiledPolicy[]) => evaluateOnImage(asked, pinned, resolver)
   const { reports, validations } = options.any
     ? await judgeByAny(found, policies, evaluate, options.warn)
     : judgeByPolicies(checks, found, await evaluate(policies))
@@ -80,13 +80,13 @@ async function resolve(
   reference: ImageReference,
   sessions: Iterable<RegistrySession>,
 ): Promise<ResolvedImage> {
-  const faults: unknown[] = []
+  const errors: unknown[] = []
   for (const session of sessions) {
     try {
       return await session.resolve(reference)
     } catch (thrown) {
-      faults.push(thrown)
+      errors.push(thrown)
     }
   }
-  throw faults[0]
+  throw errors[0]
 }

@@ -1,4 +1,4 @@
-import { plainHttpHint } from '#cli/common/faults.ts'
+import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { AttestorReport, ImageReport, Status } from './report.ts'
 

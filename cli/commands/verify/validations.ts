@@ -1,7 +1,7 @@
 import { allChainsOf } from '#shared/cel/chains.ts'
 import { evaluateAll, type Finding } from '#shared/engine/evaluation.ts'
-import type { Inquiry } from '#shared/engine/host-calls/inquiry.ts'
-import { CallLedger } from '#shared/engine/host-calls/ledger.ts'
+import { CallCache } from '#shared/engine/host-calls/call-cache.ts'
+import type { Resolver } from '#shared/engine/host-calls/resolver.ts'
 import { withDecidingReasons } from '#shared/engine/messages/deciding-reasons.ts'
 import { Dependencies } from '#shared/policy/analysis/dependencies.ts'
 import { callsOf, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
@@ -68,15 +68,15 @@ export function splitValidations(
 export async function evaluateOnImage(
   policies: readonly CompiledPolicy[],
   image: string,
-  inquiry: Inquiry,
+  resolver: Resolver,
 ): Promise<Finding[]> {
   const prepared = await Promise.all(
     policies.map(async (each) => preparePolicy(each, await loadRuntime(each))),
   )
-  const ledger = new CallLedger(new FactSet(), { isSealed: () => false })
+  const callCache = new CallCache(new FactSet(), { isSealed: () => false })
   const [view, exemptions] = [podWith(image), new Map()]
-  const findings = await evaluateAll(prepared, view, { ledger, inquiry, exemptions })
-  return withDecidingReasons(findings, { view, ledger, exemptions })
+  const findings = await evaluateAll(prepared, view, { callCache, resolver, exemptions })
+  return withDecidingReasons(findings, { view, callCache, exemptions })
 }
 
 /** The creation of a Pod that has nothing but this image. */

@@ -4,7 +4,7 @@ import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 
 const PEM = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----/g
 
@@ -33,22 +33,22 @@ export function caFileOf(
 export async function readCaBundle(file: string, now: number): Promise<CaBundle> {
   const { text } = await readText(file, 'CONFIG_INVALID')
   const blocks = text.match(PEM) ?? []
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   const ends: number[] = []
   for (const [index, block] of blocks.entries()) {
     const path = `${file}: certificate ${index + 1}`
-    const fault = faultOf(block, now, ends)
-    if (fault !== undefined) faults.push({ path, message: fault })
+    const error = errorOf(block, now, ends)
+    if (error !== undefined) errors.push({ path, message: error })
   }
-  if (blocks.length === 0) faults.push({ path: file, message: 'holds no PEM certificate' })
-  if (faults.length > 0) {
-    throw new AdmissionError('CONFIG_INVALID', `${file} cannot be a caBundle`, { faults })
+  if (blocks.length === 0) errors.push({ path: file, message: 'holds no PEM certificate' })
+  if (errors.length > 0) {
+    throw new AdmissionError('CONFIG_INVALID', `${file} cannot be a caBundle`, { errors })
   }
   const pem = blocks.map((block) => `${block.replaceAll('\r', '')}\n`).join('')
   return { base64: toBase64(utf8(pem)), until: new Date(Math.min(...ends)).toISOString() }
 }
 
-function faultOf(block: string, now: number, ends: number[]): string | undefined {
+function errorOf(block: string, now: number, ends: number[]): string | undefined {
   let certificate: X509Certificate
   try {
     certificate = new X509Certificate(block)

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
-import { faultList } from '#cli/common/output.ts'
+import { listErrors } from '#cli/common/output.ts'
 import { AdmissionError, unreachable } from '#shared/errors.ts'
 import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
 import { filesOf, type OutputFile, yamlOf } from './files.ts'
@@ -167,7 +167,7 @@ function notesText(
     rest.length === 0 || out !== undefined
       ? ''
       : `not printed: ${rest.join(', ')}; --out writes them\n`
-  return `${faultList(notes)}${hidden}`
+  return `${listErrors(notes)}${hidden}`
 }
 
 const HELP = `

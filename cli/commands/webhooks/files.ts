@@ -4,8 +4,8 @@ import {
   admissionConfiguration,
   serverKubeconfig,
 } from '#shared/webhook/admission-configuration.ts'
-import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/review-plugin.ts'
-import type { ReviewPluginSetup } from './image-review.ts'
+import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/image-policy-webhook.ts'
+import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
 
 /** A generated YAML file. */
@@ -111,7 +111,7 @@ function kustomization(resources: string[]): OutputFile {
 }
 
 function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
-  const { target, credentials, flavour, companion, webhooks, reviewPlugin } = setup
+  const { target, credentials, flavour, companion, webhooks, imagePolicyWebhook } = setup
   const manifests = {
     mutating: 'mutating-webhooks',
     validating: 'validating-webhooks',
@@ -122,7 +122,7 @@ function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
     folder,
     credentials: webhooks === undefined ? [] : credentials,
     ...(flavour === 'static' && { manifests }),
-    ...(reviewPlugin && { imagePolicy: reviewPlugin.config }),
+    ...(imagePolicyWebhook && { imagePolicy: imagePolicyWebhook.config }),
   }
   const configuration = admissionConfiguration(options)
   const kubeconfig = serverKubeconfig(options)
@@ -137,7 +137,7 @@ function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
             comments: [
               `Belongs into ${folder} on every machine with an API server, which is started with`,
               `--admission-control-config-file=${folder}/admission-configuration.yaml; merge it with the one that is there.`,
-              ...reviewPluginComments(setup),
+              ...imagePolicyWebhookComments(setup),
             ],
             objects: [configuration],
           },
@@ -152,21 +152,23 @@ function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
             objects: [kubeconfig],
           },
         ]),
-    ...(reviewPlugin === undefined ? [] : [reviewPluginKubeconfig(setup, reviewPlugin)]),
+    ...(imagePolicyWebhook === undefined
+      ? []
+      : [imagePolicyWebhookKubeconfig(setup, imagePolicyWebhook)]),
   ]
 }
 
-function reviewPluginComments({ reviewPlugin }: ClusterSetup): string[] {
-  if (reviewPlugin === undefined) return []
+function imagePolicyWebhookComments({ imagePolicyWebhook }: ClusterSetup): string[] {
+  if (imagePolicyWebhook === undefined) return []
   return [
     `${REVIEW_PLUGIN} is off until the API server is also started with it in --enable-admission-plugins.`,
-    ...reviewPlugin.notes,
+    ...imagePolicyWebhook.notes,
   ]
 }
 
-function reviewPluginKubeconfig(
+function imagePolicyWebhookKubeconfig(
   { cluster, token, credentials, ca }: ClusterSetup,
-  { kubeconfig }: ReviewPluginSetup,
+  { kubeconfig }: ImagePolicyWebhookSetup,
 ): OutputFile {
   return {
     name: REVIEW_PLUGIN_KUBECONFIG,

@@ -1,23 +1,23 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import {
+  type ImagePolicyWebhookConfig,
+  imagePolicyWebhookConfig,
+  imagePolicyWebhookErrors,
+  imagePolicyWebhookKubeconfig,
+  REVIEW_PLUGIN,
+} from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
-import {
-  REVIEW_PLUGIN,
-  type ReviewPluginConfig,
-  reviewPluginConfig,
-  reviewPluginFaults,
-  reviewPluginKubeconfig,
-} from '#shared/webhook/review-plugin.ts'
 import type { SetupOptions } from './options.ts'
 
 /** The configuration that makes the API server's review plugin send image reviews. */
-export interface ReviewPluginSetup {
-  config: ReviewPluginConfig
+export interface ImagePolicyWebhookSetup {
+  config: ImagePolicyWebhookConfig
   /** Holds the token of the cluster. */
   kubeconfig: object
   /** Warnings for the operator: what is not reviewed, and what happens during an outage. */
@@ -25,7 +25,7 @@ export interface ReviewPluginSetup {
 }
 
 /** The cluster settings from which the review plugin is configured. */
-export interface ReviewPluginInput {
+export interface ImagePolicyWebhookInput {
   cluster: ClusterConfig
   /** The policies granted to the cluster. */
   policies: readonly CompiledPolicy[]
@@ -39,19 +39,19 @@ export interface ReviewPluginInput {
 }
 
 /** All conflicts between the review plugin and these options or this cluster's config. */
-export function reviewPluginRefusals(
+export function imagePolicyWebhookRefusals(
   options: SetupOptions,
   { name, imageReview }: ClusterConfig,
   index: number,
-): Fault[] {
-  const faults: Fault[] = []
+): Diagnostic[] {
+  const errors: Diagnostic[] = []
   if (imageReview === undefined) {
-    faults.push({
+    errors.push({
       path: `${options.config}: clusters[${index}]`,
       message: `the functions answer no ImageReview of ${name}: say imageReview: true there, build and deploy`,
     })
   }
-  if (options.flavour !== 'image-policy') return faults
+  if (options.flavour !== 'image-policy') return errors
   const forWebhooks: readonly [string, boolean][] = [
     ['--service', options.service !== undefined],
     ['--companion', options.companion === true],
@@ -61,15 +61,15 @@ export function reviewPluginRefusals(
   ]
   for (const [option, isGiven] of forWebhooks) {
     const message = 'is about webhooks, and --flavour image-policy writes none: leave it out'
-    if (isGiven) faults.push({ path: option, message })
+    if (isGiven) errors.push({ path: option, message })
   }
-  return faults
+  return errors
 }
 
-/** The review plugin's configuration and kubeconfig, with faults the API server would reject. */
-export function setUpReviewPlugin(
-  input: ReviewPluginInput,
-): ReviewPluginSetup & { faults: Fault[] } {
+/** The review plugin's configuration and kubeconfig, with errors the API server would reject. */
+export function setUpImagePolicyWebhook(
+  input: ImagePolicyWebhookInput,
+): ImagePolicyWebhookSetup & { errors: Diagnostic[] } {
   const { cluster, policies, endpoints, token, ...rest } = input
   const { allowTTLSeconds, denyTTLSeconds } = cluster.imageReview ?? {}
   const options = {
@@ -78,20 +78,23 @@ export function setUpReviewPlugin(
     ...(allowTTLSeconds !== undefined && { allowTTLSeconds }),
     ...(denyTTLSeconds !== undefined && { denyTTLSeconds }),
   }
-  const config = reviewPluginConfig(options)
-  const faults = reviewPluginFaults(config, options.url).map(({ path, message }) => ({
+  const config = imagePolicyWebhookConfig(options)
+  const errors = imagePolicyWebhookErrors(config, options.url).map(({ path, message }) => ({
     path: `${REVIEW_PLUGIN} ${path}`,
     message,
   }))
   return {
     config,
-    kubeconfig: reviewPluginKubeconfig(options),
+    kubeconfig: imagePolicyWebhookKubeconfig(options),
     notes: [...notesOn(config, cluster), ...pinningNotes(cluster, policies)],
-    faults,
+    errors,
   }
 }
 
-function notesOn({ allowTTL, denyTTL }: ReviewPluginConfig, { mode }: ClusterConfig): string[] {
+function notesOn(
+  { allowTTL, denyTTL }: ImagePolicyWebhookConfig,
+  { mode }: ClusterConfig,
+): string[] {
   return [
     'asked about: images of Pods that are created or updated, and of ephemeral containers that are added, in every namespace, kube-system among them',
     'not asked about: Deployments and whatever else makes Pods, so that a bad image shows when its Pod is made; image volumes; and Pods whose images, annotations and namespace have an answer that is kept',

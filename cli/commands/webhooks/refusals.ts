@@ -1,5 +1,5 @@
-import { countedFaults } from '#cli/files/faults.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { countErrors } from '#cli/files/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 
 /** Collects the errors of all setup steps, so that they are reported together. */
 export class Refusals {
@@ -21,8 +21,8 @@ export class Refusals {
     }
   }
 
-  add(faults: readonly Fault[]): void {
-    if (faults.length > 0) this.#thrown.push(this.#error(faults))
+  add(errors: readonly Diagnostic[]): void {
+    if (errors.length > 0) this.#thrown.push(this.#error(errors))
   }
 
   get isEmpty(): boolean {
@@ -34,15 +34,15 @@ export class Refusals {
     const [first, ...others] = this.#thrown
     if (first === undefined) return
     if (others.length === 0) throw first
-    throw this.#error(this.#thrown.flatMap((each) => this.#faultsOf(each)))
+    throw this.#error(this.#thrown.flatMap((each) => this.#errorsOf(each)))
   }
 
-  #faultsOf({ faults, message }: AdmissionError): readonly Fault[] {
-    return faults.length > 0 ? faults : [{ path: `cluster ${this.#cluster}`, message }]
+  #errorsOf({ errors, message }: AdmissionError): readonly Diagnostic[] {
+    return errors.length > 0 ? errors : [{ path: `cluster ${this.#cluster}`, message }]
   }
 
-  #error(faults: readonly Fault[]): AdmissionError {
-    const message = `webhooks of ${this.#cluster}: ${countedFaults(faults)}`
-    return new AdmissionError('CONFIG_INVALID', message, { faults })
+  #error(errors: readonly Diagnostic[]): AdmissionError {
+    const message = `webhooks of ${this.#cluster}: ${countErrors(errors)}`
+    return new AdmissionError('CONFIG_INVALID', message, { errors })
   }
 }

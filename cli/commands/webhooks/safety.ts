@@ -1,6 +1,6 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
-import type { ReviewPluginSetup } from './image-review.ts'
+import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { SetupOptions } from './options.ts'
 
 /** Warnings for the operator about what bypasses the webhooks and what fails open. */
@@ -38,9 +38,9 @@ export function safetyNotes(
 }
 
 /** Warnings for the operator about the review plugin. */
-export function reviewPluginNotes(
+export function imagePolicyWebhookNotes(
   { service }: SetupOptions,
-  { notes }: ReviewPluginSetup,
+  { notes }: ImagePolicyWebhookSetup,
 ): readonly string[] {
   return service === undefined
     ? notes

@@ -6,13 +6,13 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
 import { type Endpoints, endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
-import type { Fault } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { type Companion, companionPolicies } from '#shared/webhook/companion/generate.ts'
 import { generateWebhooks, type NeededWebhook, neededWebhooks } from '#shared/webhook/generate.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
-import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
 import { SAFE_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
 import { mergeSelectors } from '#shared/webhook/selectors.ts'
 import type {
@@ -22,10 +22,14 @@ import type {
   WebhookTarget,
 } from '#shared/webhook/types.ts'
 import { type CaBundle, caFileOf, readCaBundle } from './ca.ts'
-import { type ReviewPluginSetup, reviewPluginRefusals, setUpReviewPlugin } from './image-review.ts'
+import {
+  type ImagePolicyWebhookSetup,
+  imagePolicyWebhookRefusals,
+  setUpImagePolicyWebhook,
+} from './image-review.ts'
 import type { Flavour, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
-import { reviewPluginNotes, safetyNotes } from './safety.ts'
+import { imagePolicyWebhookNotes, safetyNotes } from './safety.ts'
 import { targetOf } from './target.ts'
 import { type UrlToken, urlToken } from './token.ts'
 import { minorOf, staticNotes } from './version.ts'
@@ -42,7 +46,7 @@ export interface ClusterSetup {
   /** Absent if only the review plugin is configured. */
   webhooks?: Pick<GeneratedWebhooks, 'mutating' | 'validating'>
   companion: Companion['objects']
-  reviewPlugin?: ReviewPluginSetup
+  imagePolicyWebhook?: ImagePolicyWebhookSetup
   /** How the API server authenticates itself. */
   credentials: readonly CallerCredential[]
   ca?: CaBundle
@@ -52,7 +56,7 @@ export interface ClusterSetup {
 
 /**
  * Generates and validates a cluster's setup. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every
- * fault in the config, the policies and the generated objects. `now` is epoch milliseconds.
+ * error in the config, the policies and the generated objects. `now` is epoch milliseconds.
  */
 export async function setUpCluster(
   io: Io,
@@ -64,7 +68,7 @@ export async function setUpCluster(
   const cluster = clusterNamed(deployment.config, options.cluster, options.config)
   const refusals = new Refusals(cluster.name)
   const checked = await checkOptions(refusals, options, cluster, clusters.indexOf(cluster))
-  refusals.add(expiryFaults(cluster, clusters.indexOf(cluster), now))
+  refusals.add(expiryErrors(cluster, clusters.indexOf(cluster), now))
   const token = await refusals.from(() => urlToken(io, options, cluster))
   const caPath = caFileOf(options, cluster)
   const ca = caPath === undefined ? undefined : await refusals.from(() => readCaBundle(caPath, now))
@@ -81,7 +85,7 @@ export async function setUpCluster(
   const parts = checked && (await checkedParts(refusals, inputs, token))
   refusals.throwIfAny()
   if (!checked || !token || !parts) throw new TypeError('refused without a reason')
-  const { target, webhooks, companion, reviewPlugin } = parts
+  const { target, webhooks, companion, imagePolicyWebhook } = parts
   return {
     cluster,
     target,
@@ -89,7 +93,7 @@ export async function setUpCluster(
     token,
     ...(webhooks && { webhooks }),
     companion: companion?.objects ?? [],
-    ...(reviewPlugin && { reviewPlugin }),
+    ...(imagePolicyWebhook && { imagePolicyWebhook }),
     credentials: inputs.credentials,
     ...(ca && { ca }),
     notes: [
@@ -113,17 +117,18 @@ async function checkOptions(
     const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
     return { minor, notes: options.flavour === 'static' ? staticNotes(options, minor) : [] }
   })
-  if (wantsReviewPlugin(options)) refusals.add(reviewPluginRefusals(options, cluster, index))
+  if (wantsImagePolicyWebhook(options))
+    refusals.add(imagePolicyWebhookRefusals(options, cluster, index))
   return refusals.isEmpty ? checked : undefined
 }
 
-function expiryFaults({ name, notAfter }: ClusterConfig, index: number, now: number): Fault[] {
+function expiryErrors({ name, notAfter }: ClusterConfig, index: number, now: number): Diagnostic[] {
   if (notAfter === undefined || Date.parse(notAfter) > now) return []
   const message = `the functions know no cluster ${name} since ${notAfter}, so that webhooks with failurePolicy Fail would let nothing in: give it a later end, build and deploy`
   return [{ path: `clusters[${index}].notAfter`, message }]
 }
 
-function wantsReviewPlugin({ flavour, imagePolicy }: SetupOptions): boolean {
+function wantsImagePolicyWebhook({ flavour, imagePolicy }: SetupOptions): boolean {
   return flavour === 'image-policy' || imagePolicy === true
 }
 
@@ -143,7 +148,7 @@ interface Parts {
   target: WebhookTarget
   webhooks: GeneratedWebhooks | undefined
   companion: Companion | undefined
-  reviewPlugin: ReturnType<typeof setUpReviewPlugin> | undefined
+  imagePolicyWebhook: ReturnType<typeof setUpImagePolicyWebhook> | undefined
 }
 
 /** A well-formed dummy token to validate with, since the API server never sees the placeholder. */
@@ -157,8 +162,8 @@ async function checkedParts(
   const isKnown = token !== undefined && !token.isPlaceholder
   const checked = await refusals.from(() => partsOf(inputs, isKnown ? token.text : DUMMY_TOKEN))
   if (checked === undefined) return undefined
-  const { webhooks, companion, reviewPlugin } = checked
-  refusals.add([webhooks, companion, reviewPlugin].flatMap((part) => part?.faults ?? []))
+  const { webhooks, companion, imagePolicyWebhook } = checked
+  refusals.add([webhooks, companion, imagePolicyWebhook].flatMap((part) => part?.errors ?? []))
   return token === undefined || isKnown ? checked : partsOf(inputs, token.text)
 }
 
@@ -179,16 +184,16 @@ async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
   const companion =
     options.companion && webhooks && (await companionPolicies(webhooks.mutating, webhookOptions))
   const folder = options.serverFolder
-  const reviewPlugin = wantsReviewPlugin(options)
-    ? setUpReviewPlugin({ cluster, policies, endpoints, token, credentials, folder, ...ca })
+  const imagePolicyWebhook = wantsImagePolicyWebhook(options)
+    ? setUpImagePolicyWebhook({ cluster, policies, endpoints, token, credentials, folder, ...ca })
     : undefined
-  return { target, webhooks, companion, reviewPlugin }
+  return { target, webhooks, companion, imagePolicyWebhook }
 }
 
 /** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
 function notesOn(
   { options, cluster }: SetupInputs,
-  { webhooks, companion, reviewPlugin }: Parts,
+  { webhooks, companion, imagePolicyWebhook }: Parts,
   first: readonly string[],
 ): WebhookNote[] {
   const about = (messages: readonly string[], path = `cluster ${cluster.name}`) =>
@@ -198,7 +203,9 @@ function notesOn(
     ...(webhooks?.notes ?? []),
     ...(companion?.notes ?? []),
     ...(webhooks ? about(safetyNotes(options, cluster)) : []),
-    ...(reviewPlugin ? about(reviewPluginNotes(options, reviewPlugin), REVIEW_PLUGIN) : []),
+    ...(imagePolicyWebhook
+      ? about(imagePolicyWebhookNotes(options, imagePolicyWebhook), REVIEW_PLUGIN)
+      : []),
   ]
 }
 

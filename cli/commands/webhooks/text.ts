@@ -1,10 +1,10 @@
 import type { Io } from '#cli/common/io.ts'
-import { faultList } from '#cli/common/output.ts'
+import { listErrors } from '#cli/common/output.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import { REVIEW_PLUGIN } from '#shared/webhook/review-plugin.ts'
+import { REVIEW_PLUGIN } from '#shared/webhook/image-policy-webhook.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
 import type { OutputFile } from './files.ts'
-import type { ReviewPluginSetup } from './image-review.ts'
+import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
 
 /** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
@@ -26,13 +26,15 @@ export function setupText(
     ...(mutating === undefined ? [] : [configurationText(io, mutating)]),
     ...(validating === undefined ? [] : [configurationText(io, validating)]),
     ...setup.companion.map(({ kind, metadata }) => `${kind} ${metadata.name}\n`),
-    ...(setup.reviewPlugin === undefined ? [] : [reviewPluginText(io, setup.reviewPlugin)]),
-    setup.notes.length === 0 ? '' : `${bold('notes')}\n${faultList(setup.notes)}`,
+    ...(setup.imagePolicyWebhook === undefined
+      ? []
+      : [imagePolicyWebhookText(io, setup.imagePolicyWebhook)]),
+    setup.notes.length === 0 ? '' : `${bold('notes')}\n${listErrors(setup.notes)}`,
     where === undefined ? '' : `${bold('files')} in ${where}\n${lines.join('')}`,
   ].join('')
 }
 
-function reviewPluginText(io: Io, { config }: ReviewPluginSetup): string {
+function imagePolicyWebhookText(io: Io, { config }: ImagePolicyWebhookSetup): string {
   const { allowTTL, denyTTL, retryBackoff } = config
   const ttls = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'nothing' : `${seconds} s`))
   return [

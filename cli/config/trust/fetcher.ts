@@ -52,7 +52,7 @@ export function createFetcher({ folder, signal, httpError }: FetcherOptions): Mi
     }
   }
   const refused = (name: string, status: number) => {
-    // tuf-js decides whether a missing file matters. Overload is not a fault of the repository.
+    // tuf-js decides whether a missing file matters. Overload is not an error of the repository.
     if (status === 429 || status >= 500) fetcher.unreachable = `${name}: HTTP ${status}`
     return new httpError(`${name}: HTTP ${status}`, status)
   }

@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { TrustEntry } from '#functions/deployment/config.ts'
 import { type Bytes, fromUtf8 } from '#shared/bytes.ts'
-import { AdmissionError, type Fault, toAdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
@@ -17,13 +17,13 @@ export interface TrustStore {
   /** Options for `loadPolicies`. */
   options: Required<Pick<LoadOptions, 'trustedRoot' | 'tufRootHash'>>
   /** Warnings about the roots that policies have used so far. */
-  notes(): Fault[]
+  notes(): Diagnostic[]
 }
 
 interface Entry {
   text: string
   rootHash?: string
-  notes: Fault[]
+  notes: Diagnostic[]
 }
 
 /**
@@ -38,15 +38,15 @@ export async function loadTrust(
   folder: string,
   now: number,
 ): Promise<TrustStore> {
-  const faults: Fault[] = []
+  const errors: Diagnostic[] = []
   const known = new Map<string, Entry>()
   for (const [index, entry] of entries.entries()) {
-    const loaded = await loadEntry(entry, { folder, index, now, faults })
+    const loaded = await loadEntry(entry, { folder, index, now, errors })
     if (loaded !== undefined) known.set(mirrorOf(entry.mirror), loaded)
   }
-  if (faults.length > 0) {
-    const lines = faults.map((fault) => `${fault.path}: ${fault.message}`)
-    throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { faults })
+  if (errors.length > 0) {
+    const lines = errors.map((error) => `${error.path}: ${error.message}`)
+    throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors })
   }
   return createStore(known, now)
 }
@@ -90,15 +90,15 @@ interface Loading {
   folder: string
   index: number
   now: number
-  faults: Fault[]
+  errors: Diagnostic[]
 }
 
 async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | undefined> {
-  const { folder, index, now, faults } = loading
+  const { folder, index, now, errors } = loading
   const at = (member: string) => `trust[${index}].${member}`
   const file = resolveFrom(folder, entry.trustedRoot)
   const fix = `\`${commandFor(entry, folder)}\` writes it`
-  const trustedRoot = await attempt(at('trustedRoot'), faults, async () => {
+  const trustedRoot = await attempt(at('trustedRoot'), errors, async () => {
     const bytes = await readBounded(file, fix)
     await loadTrustedRoot(bytes)
     const reason = endedReason(authoritiesOf(bytes), now)
@@ -106,7 +106,7 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
       throw new AdmissionError('CONFIG_INVALID', `${file}: ${reason}; ${fix}`)
     return bytes
   })
-  const rootHash = await attempt(at('root'), faults, async () => {
+  const rootHash = await attempt(at('root'), errors, async () => {
     if (entry.root === undefined) return undefined
     return rootHashOf(
       await readBounded(
@@ -150,13 +150,13 @@ function commandFor({ mirror, trustedRoot, root }: TrustEntry, folder: string): 
 
 async function attempt<T>(
   where: string,
-  faults: Fault[],
+  errors: Diagnostic[],
   work: () => Promise<T>,
 ): Promise<T | undefined> {
   try {
     return await work()
   } catch (thrown) {
-    faults.push({ path: where, message: toAdmissionError(thrown, 'reading').message })
+    errors.push({ path: where, message: toAdmissionError(thrown, 'reading').message })
     return undefined
   }
 }

@@ -1,8 +1,8 @@
 import { type AcceptedResponse, acceptedResponse } from '#cli/http/admission-response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import type { HookReply } from '#shared/apiserver/answerer.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
+import type { HookReply } from '#shared/apiserver/webhook-client.ts'
 import type { MeterReading } from './meter.ts'
 
 /** Where in the chain a call was made; `reinvoke` is the second and last round of a mutating webhook. */

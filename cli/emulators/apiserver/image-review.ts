@@ -1,5 +1,4 @@
-import type { HttpsAnswerer } from '#cli/http/webhook-client.ts'
-import type { HookReply } from '#shared/apiserver/answerer.ts'
+import type { HttpsWebhookClient } from '#cli/http/webhook-client.ts'
 import {
   type AdmissionPlugin,
   type ChainContext,
@@ -8,6 +7,7 @@ import {
 } from '#shared/apiserver/context.ts'
 import { listAt, objectAt, stringAt } from '#shared/apiserver/fields.ts'
 import { resourceText, StatusError } from '#shared/apiserver/status.ts'
+import type { HookReply } from '#shared/apiserver/webhook-client.ts'
 import { httpErrorText } from '#shared/apiserver/webhooks/http.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import {
@@ -21,7 +21,7 @@ import {
 import { type MeterReading, metered } from './meter.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
-export interface ReviewPluginOptions {
+export interface ImagePolicyWebhookOptions {
   /** `server` of the kubeconfig: called as it is. */
   url: string
   /** PEM. */
@@ -42,7 +42,7 @@ export interface ReviewPluginOptions {
 }
 
 /** One image review, sent to the backend or answered from the cache. */
-export interface ReviewPluginCall {
+export interface ImagePolicyWebhookCall {
   /** As it went over the wire. */
   spec: JsonObject
   /** The received or cached status; undefined if the call failed. */
@@ -80,9 +80,12 @@ const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 500, 504])
  * Emulates ImagePolicyWebhook. The plugins that the result makes share one response cache, and each
  * tells its listener what it asked.
  */
-export function createReviewPlugin(options: ReviewPluginOptions, network: HttpsAnswerer) {
+export function createImagePolicyWebhook(
+  options: ImagePolicyWebhookOptions,
+  network: HttpsWebhookClient,
+) {
   const cache = new Map<string, { status: ReviewStatus; until: number }>()
-  return (onCall: (call: ReviewPluginCall) => void): AdmissionPlugin => ({
+  return (onCall: (call: ImagePolicyWebhookCall) => void): AdmissionPlugin => ({
     name: 'ImagePolicyWebhook',
     async validate(request, context) {
       const containers = containersOf(request)
@@ -120,10 +123,10 @@ function specOf({ object, namespace }: RequestAttributes, containers: readonly J
 
 async function ask(
   spec: JsonObject,
-  network: HttpsAnswerer,
+  network: HttpsWebhookClient,
   cache: Map<string, { status: ReviewStatus; until: number }>,
-  options: ReviewPluginOptions,
-): Promise<ReviewPluginCall> {
+  options: ImagePolicyWebhookOptions,
+): Promise<ImagePolicyWebhookCall> {
   const key = stringifyJson(spec)
   const known = cache.get(key)
   const call = { spec, tries: 0, ms: 0, used: {} }
@@ -161,7 +164,7 @@ function cacheStatus(
   cache: Map<string, { status: ReviewStatus; until: number }>,
   key: string,
   status: ReviewStatus,
-  { allowTTL, denyTTL, now }: ReviewPluginOptions,
+  { allowTTL, denyTTL, now }: ImagePolicyWebhookOptions,
 ): void {
   const seconds = status.allowed ? allowTTL || ALLOW_TTL : denyTTL || DENY_TTL
   cache.delete(key)
@@ -173,8 +176,8 @@ function cacheStatus(
 /** Posts the review in up to five attempts, retrying on a reset connection or retryable status. */
 async function postWithRetries(
   spec: JsonObject,
-  network: HttpsAnswerer,
-  options: ReviewPluginOptions,
+  network: HttpsWebhookClient,
+  options: ImagePolicyWebhookOptions,
 ) {
   const review = {
     kind: 'ImageReview',
@@ -230,7 +233,10 @@ function enforce(status: ReviewStatus, request: RequestAttributes, context: Chai
   if (!status.allowed) throw forbiddenRequest(request, denialText(status.reason))
 }
 
-function unanswered({ failure = 'no answer', code }: ReviewPluginCall, request: RequestAttributes) {
+function unanswered(
+  { failure = 'no answer', code }: ImagePolicyWebhookCall,
+  request: RequestAttributes,
+) {
   // The API server does not wrap an error that is already Forbidden.
   if (code === 403) return new StatusError({ code, reason: 'Forbidden', message: failure })
   return forbiddenRequest(request, code ? `Error contacting webhook: ${code}` : failure)

@@ -1,6 +1,6 @@
-import type { HookCall, HookReply } from '#shared/apiserver/answerer.ts'
 import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import { fieldAt } from '#shared/apiserver/fields.ts'
+import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import { isJsonEqual, isJsonObject, type JsonObject } from '#shared/json.ts'
 
 /** A third-party mutating webhook. Returns the changed object and leaves its argument alone. */

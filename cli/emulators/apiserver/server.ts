@@ -1,16 +1,16 @@
 import { type Submission, toChainRequest } from '#cli/http/submission.ts'
-import { httpsAnswerer } from '#cli/http/webhook-client.ts'
-import type { Answerer, HookReply } from '#shared/apiserver/answerer.ts'
+import { createHttpsClient } from '#cli/http/webhook-client.ts'
 import type { AdmissionPlugin } from '#shared/apiserver/context.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
+import type { HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { callsOf, type WebhookCall } from './calls.ts'
 import { type CalledWebhook, catchAll } from './configuration.ts'
 import {
-  createReviewPlugin,
-  type ReviewPluginCall,
-  type ReviewPluginOptions,
+  createImagePolicyWebhook,
+  type ImagePolicyWebhookCall,
+  type ImagePolicyWebhookOptions,
 } from './image-review.ts'
 import { type MeterReading, metered } from './meter.ts'
 import { type OtherWebhook, replyOf } from './other-webhook.ts'
@@ -26,7 +26,7 @@ export interface Admission {
   object: JsonObject | null
   calls: readonly WebhookCall[]
   /** The ImageReview of this submission, if ImagePolicyWebhook is on and there was one. */
-  imageReviews: readonly ReviewPluginCall[]
+  imageReviews: readonly ImagePolicyWebhookCall[]
   warnings: readonly string[]
   /** Keyed as in the audit log: `<webhook name>/<key>`, plus the API server's own keys. */
   auditAnnotations: Readonly<Record<string, string>>
@@ -40,7 +40,7 @@ export interface ApiServerOptions {
   mutating?: CalledWebhook | undefined
   validating?: CalledWebhook | undefined
   /** ImagePolicyWebhook; off when absent. */
-  reviewPlugin?: Omit<ReviewPluginOptions, 'ca' | 'now' | 'meter'> | undefined
+  imagePolicyWebhook?: Omit<ImagePolicyWebhookOptions, 'ca' | 'now' | 'meter'> | undefined
   /** Epoch milliseconds, for `creationTimestamp`. */
   now: () => number
   /** Counters to read around every call, such as the requests a registry has received. */
@@ -60,18 +60,20 @@ export interface ApiServer {
 
 /** The admission chain with webhooks that it calls over HTTPS, for every request. It stores nothing. */
 export function createApiServer(options: ApiServerOptions): ApiServer {
-  const { ca, now, meter, reviewPlugin } = options
-  const network = httpsAnswerer()
+  const { ca, now, meter, imagePolicyWebhook } = options
+  const network = createHttpsClient()
   // Created once, so that its cache is shared by all submissions.
-  const plugin = reviewPlugin && createReviewPlugin({ ...reviewPlugin, ca, now, meter }, network)
+  const plugin =
+    imagePolicyWebhook &&
+    createImagePolicyWebhook({ ...imagePolicyWebhook, ca, now, meter }, network)
   return {
     async admit(submission, { later = [] } = {}) {
       const others = new Map(later.map((change, at) => [`later-${at}.example.com`, change]))
-      const imageReviews: ReviewPluginCall[] = []
+      const imageReviews: ImagePolicyWebhookCall[] = []
       const plugins = plugin ? [plugin((call) => imageReviews.push(call))] : []
       const chain = await chainOf(clusterObjects(options, [...others.keys()]), plugins)
       const readings = new Map<HookReply, MeterReading>()
-      const answer: Answerer = async (call) => {
+      const answer: WebhookClient = async (call) => {
         const other = others.get(call.webhook)
         if (other) return replyOf(other, call)
         const [reply, used] = await metered(meter, () => network.answer(call))
@@ -88,14 +90,14 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   }
 }
 
-/** The chain of a cluster that is written in code, where a fault is a `TypeError`. */
+/** The chain of a cluster that is written in code, where an error is a `TypeError`. */
 export async function chainOf(
   objects: readonly JsonObject[],
   plugins: readonly AdmissionPlugin[] = [],
 ): Promise<AdmissionChain> {
   const loaded = await loadChain({ objects: objects.map((object) => ({ object })), plugins })
   if (loaded.ok) return loaded.chain
-  throw new TypeError(loaded.faults.map(({ message }) => message).join('\n'))
+  throw new TypeError(loaded.errors.map(({ message }) => message).join('\n'))
 }
 
 function clusterObjects(options: ApiServerOptions, later: readonly string[]): JsonObject[] {

@@ -5,8 +5,8 @@ import { KmsError } from './error.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'
 
-/** An injected fault, for one operation or for all. */
-export type InjectedKmsFault = { operation?: string } & (
+/** An injected error, for one operation or for all. */
+export type InjectedKmsFailure = { operation?: string } & (
   | { kind: 'throttle'; times: number }
   | { kind: 'error'; type: string; times: number }
   | { kind: 'slow'; ms: number }
@@ -31,8 +31,8 @@ export interface KmsEmulator {
   createKey(request: KeyRequest & { alias?: string; account?: string }): Promise<LocalKey>
   /** The replica in this region of a multi-region key of another emulator. */
   replicate(primary: LocalKey): LocalKey
-  /** Injects a fault, or removes all with undefined. */
-  fail(fault: InjectedKmsFault | undefined): void
+  /** Injects an error, or removes all with undefined. */
+  fail(error: InjectedKmsFailure | undefined): void
   close(): Promise<void>
 }
 
@@ -40,7 +40,7 @@ export interface KmsEmulator {
 export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmulator> {
   const { region = 'eu-central-1', account = '111122223333', port = 0 } = options
   const store = new KeyStore(region, account)
-  const state: State = { store, calls: {}, fault: undefined }
+  const state: State = { store, calls: {}, error: undefined }
   const server = createServer((request, response) => void handle(request, response, state))
   return {
     url: `http://127.0.0.1:${await listenLocally(server, port)}`,
@@ -55,8 +55,8 @@ export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmu
       return key
     },
     replicate: (primary) => store.replicate(primary),
-    fail(fault) {
-      state.fault = fault === undefined ? undefined : { ...fault }
+    fail(error) {
+      state.error = error === undefined ? undefined : { ...error }
     },
     close: () => closeServer(server),
   }
@@ -65,7 +65,7 @@ export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmu
 interface State {
   store: KeyStore
   calls: Record<string, number>
-  fault: InjectedKmsFault | undefined
+  error: InjectedKmsFailure | undefined
 }
 
 async function handle(
@@ -124,18 +124,18 @@ function parseInput(body: string): KmsRequestBody {
   return input as KmsRequestBody
 }
 
-/** Applies the injected fault: throws, delays, or returns true to drop the connection. */
+/** Applies the injected error: throws, delays, or returns true to drop the connection. */
 async function misbehave(operation: string, state: State): Promise<boolean> {
-  const { fault } = state
-  if (fault === undefined || (fault.operation ?? operation) !== operation) return false
-  switch (fault.kind) {
+  const { error } = state
+  if (error === undefined || (error.operation ?? operation) !== operation) return false
+  switch (error.kind) {
     case 'down':
       return true
     case 'slow':
-      await new Promise((resolve) => setTimeout(resolve, fault.ms).unref())
+      await new Promise((resolve) => setTimeout(resolve, error.ms).unref())
       return false
     case 'throttle':
-      if (fault.times-- > 0) {
+      if (error.times-- > 0) {
         throw new KmsError(
           'ThrottlingException',
           'You have exceeded the rate at which you may call KMS.',
@@ -143,7 +143,7 @@ async function misbehave(operation: string, state: State): Promise<boolean> {
       }
       return false
     case 'error':
-      if (fault.times-- > 0) throw new KmsError(fault.type, 'an injected fault')
+      if (error.times-- > 0) throw new KmsError(error.type, 'an injected fault')
       return false
   }
 }

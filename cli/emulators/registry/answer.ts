@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { pour } from '#cli/http/loopback.ts'
-import type { RegistryFault } from './faults.ts'
+import type { InjectedFailure } from './failures.ts'
 
 /** A complete answer before it is sent. */
 export interface RegistryReply {
@@ -9,15 +9,15 @@ export interface RegistryReply {
   body: Buffer
 }
 
-/** Sends the reply, applying the injected fault if there is one. */
+/** Sends the reply, applying the injected error if there is one. */
 export function answer(
   response: ServerResponse,
   method: string,
   target: string,
   reply: () => RegistryReply,
-  fault: RegistryFault | undefined,
+  error: InjectedFailure | undefined,
 ): void {
-  switch (fault?.kind) {
+  switch (error?.kind) {
     case 'down':
       response.destroy()
       return
@@ -28,23 +28,23 @@ export function answer(
       pour(response)
       return
     case 'content-length':
-      response.writeHead(200, { 'content-length': String(fault.bytes) })
+      response.writeHead(200, { 'content-length': String(error.bytes) })
       response.write('{')
       return
     case 'redirect':
-      response.writeHead(302, { location: fault.to }).end()
+      response.writeHead(302, { location: error.to }).end()
       return
     case 'redirect-loop':
       response.writeHead(302, { location: target }).end()
       return
     case 'status':
-      response.writeHead(fault.status, fault.headers ?? {}).end(fault.body ?? '')
+      response.writeHead(error.status, error.headers ?? {}).end(error.body ?? '')
       return
     case 'slow':
-      drip(response, reply(), fault.everyMs)
+      drip(response, reply(), error.everyMs)
       return
     case 'media-type':
-      finish(response, method, withType(reply(), fault.mediaType))
+      finish(response, method, withType(reply(), error.mediaType))
       return
     case 'wrong-bytes':
       finish(response, method, withOtherBytes(reply()))

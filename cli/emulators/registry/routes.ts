@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { RegistryReply } from './answer.ts'
 import type { RegistryGate } from './auth.ts'
-import type { RegistryFault } from './faults.ts'
+import type { InjectedFailure } from './failures.ts'
 import { StoredRepository, subjectOf } from './store.ts'
 
 /** A request with its body buffered. */
@@ -28,7 +28,7 @@ const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers|tags)\/(.+)$/
 export function route(
   call: RegistryCall,
   settings: RegistrySettings,
-  fault: RegistryFault | undefined,
+  error: InjectedFailure | undefined,
 ): RegistryReply {
   if (call.pathname === '/token') return tokenRoute(call, settings.gate)
   const [, name, kind, rest] = ROUTE.exec(call.pathname) ?? []
@@ -42,7 +42,7 @@ export function route(
   }
   const repository = settings.repositories.get(name) ?? new StoredRepository()
   if (action === 'push') settings.repositories.set(name, repository)
-  if (kind === 'manifests') return manifestRoute(call, repository, name, rest, settings, fault)
+  if (kind === 'manifests') return manifestRoute(call, repository, name, rest, settings, error)
   if (kind === 'blobs') return blobRoute(call, repository, name, rest)
   if (kind === 'tags') return json(200, { name, tags: [...repository.tags.keys()].sort() })
   return referrersRoute(call, repository, rest, settings)
@@ -61,7 +61,7 @@ function manifestRoute(
   name: string,
   reference: string,
   settings: RegistrySettings,
-  fault: RegistryFault | undefined,
+  error: InjectedFailure | undefined,
 ): RegistryReply {
   if (call.method === 'PUT') {
     const mediaType = call.headers['content-type'] ?? 'application/octet-stream'
@@ -74,8 +74,8 @@ function manifestRoute(
       ...(subject === undefined ? {} : { 'oci-subject': subject }),
     })
   }
-  if (fault?.kind === 'moving-tag' && fault.digests[0] !== undefined) {
-    repository.tags.set(reference, fault.digests[0])
+  if (error?.kind === 'moving-tag' && error.digests[0] !== undefined) {
+    repository.tags.set(reference, error.digests[0])
   }
   const manifest = repository.manifest(reference)
   if (manifest === undefined) return failure(404, 'MANIFEST_UNKNOWN')

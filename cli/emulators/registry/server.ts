@@ -9,7 +9,7 @@ import { createServer as createTlsServer } from 'node:https'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { answer, type RegistryReply } from './answer.ts'
 import { type RegistryAuth, RegistryGate } from './auth.ts'
-import { RegistryFaults } from './faults.ts'
+import { InjectedFailures } from './failures.ts'
 import { route } from './routes.ts'
 import type { StoredRepository } from './store.ts'
 
@@ -28,7 +28,7 @@ export interface LocalRegistry {
   readonly host: string
   /** `http://127.0.0.1:<port>`. */
   readonly url: string
-  readonly faults: RegistryFaults
+  readonly errors: InjectedFailures
   /** All requests in order of arrival, including faulted ones. Clear it to restart counting. */
   readonly requests: RecordedRequest[]
   readonly repositories: Map<string, StoredRepository>
@@ -51,7 +51,7 @@ export interface LocalRegistryOptions {
 
 /** Starts a local registry. Rejects if its port is taken. */
 export async function startRegistry(options: LocalRegistryOptions = {}): Promise<LocalRegistry> {
-  const faults = new RegistryFaults()
+  const errors = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const repositories = new Map<string, StoredRepository>()
   const gate = new RegistryGate(options.auth, () => `${url}/token`)
@@ -66,10 +66,10 @@ export async function startRegistry(options: LocalRegistryOptions = {}): Promise
     const { method = 'GET', url: target = '/', headers } = request
     requests.push({ method, url: target, headers, body: body.toString('latin1') })
     const { pathname, searchParams } = new URL(target, 'http://registry')
-    const fault = faults.strike(`${method} ${pathname}`)
+    const error = errors.strike(`${method} ${pathname}`)
     const reply = (): RegistryReply =>
-      route({ method, pathname, params: searchParams, headers, body }, settings, fault)
-    answer(response, method, target, reply, fault)
+      route({ method, pathname, params: searchParams, headers, body }, settings, error)
+    answer(response, method, target, reply, error)
   }
   const server = listening(options, (request, response) => {
     listener(request, response).catch(() => response.destroy())
@@ -79,7 +79,7 @@ export async function startRegistry(options: LocalRegistryOptions = {}): Promise
   return {
     host,
     url,
-    faults,
+    errors,
     requests,
     repositories,
     revokeTokens: () => gate.revokeTokens(),

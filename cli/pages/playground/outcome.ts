@@ -1,6 +1,6 @@
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
-import type { InputFault, InputPlace } from '#shared/apiserver/source.ts'
+import type { InputError, InputPlace } from '#shared/apiserver/source.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
 import { card, headlineOf, reportView, worstOf } from '../trace/report.ts'
@@ -8,16 +8,16 @@ import { costOf, valueView } from '../trace/step.ts'
 import { FIELD_LABELS, isField, isPane } from './state.ts'
 
 /** With a `key`, it is the name of a field that is wrong, not its value. */
-export type KeyedFault = InputFault & { key?: string | undefined }
-export type PlaygroundFinding = KeyedFault & { severity: 'error' | 'warning' }
+export type KeyedError = InputError & { key?: string | undefined }
+export type PlaygroundFinding = KeyedError & { severity: 'error' | 'warning' }
 
 export interface PlaygroundResult {
   simulations: readonly Simulation[]
-  faults: readonly InputFault[]
+  errors: readonly InputError[]
   /** About input that is valid, but may not do what its author expects. */
-  notes: readonly KeyedFault[]
+  notes: readonly KeyedError[]
   /** Fields of a manifest that the API server refused. The verdict has listed them already. */
-  refusedFields?: readonly KeyedFault[]
+  refusedFields?: readonly KeyedError[]
 }
 
 /** A result as the page shows it. The worker renders it, so large objects never reach the page. */
@@ -29,14 +29,14 @@ export interface PlaygroundOutcome {
 }
 
 export function outcomeOf(result: PlaygroundResult): PlaygroundOutcome {
-  const { simulations, faults, notes, refusedFields = [] } = result
+  const { simulations, errors, notes, refusedFields = [] } = result
   const findings = [
-    ...[...faults, ...refusedFields].map((fault) => ({ ...fault, severity: 'error' as const })),
+    ...[...errors, ...refusedFields].map((error) => ({ ...error, severity: 'error' as const })),
     ...notes.map((note) => ({ ...note, severity: 'warning' as const })),
   ].slice(0, MAX_SHOWN_ITEMS)
-  if (faults.length > 0) {
-    const list = listOf('notes', faults, findingView)
-    return { ...withoutVerdict(`${counted(faults.length, 'fault')} in the input`, list), findings }
+  if (errors.length > 0) {
+    const list = listOf('notes', errors, findingView)
+    return { ...withoutVerdict(`${counted(errors.length, 'fault')} in the input`, list), findings }
   }
   if (simulations.length === 0) {
     const advice = html`<p>Paste a manifest into <b>Object</b>, or choose an example.</p>`
@@ -81,7 +81,7 @@ function valuesCard(simulations: readonly Simulation[]): Markup | undefined {
   )
 }
 
-function findingView({ message, place }: InputFault): Markup {
+function findingView({ message, place }: InputError): Markup {
   return html`${place && placeButton(place)} <pre>${message}</pre>`
 }
 

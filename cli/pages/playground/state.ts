@@ -1,4 +1,4 @@
-/** The editors. A key is also the file name in the places of faults and steps. */
+/** The editors. A key is also the file name in the places of errors and steps. */
 export const PANE_LABELS = {
   object: 'Object',
   old: 'Old object',

@@ -1,9 +1,9 @@
-import type { HookReply } from '#shared/apiserver/answerer.ts'
 import { valueDiff } from '#shared/apiserver/display/diff.ts'
 import { numberText } from '#shared/apiserver/display/numbers.ts'
 import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
 import type { InputPlace } from '#shared/apiserver/source.ts'
 import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/apiserver/trace.ts'
+import type { HookReply } from '#shared/apiserver/webhook-client.ts'
 import { diffView } from './diff.ts'
 
 /** Shows a place in the input: as text in a trace, as a way into the editor in the playground. */

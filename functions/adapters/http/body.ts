@@ -22,7 +22,7 @@ export class ReceivedBody implements ChunkReader {
   readonly #source: Readable
   readonly #chunks: Uint8Array[] = []
   #bytes = 0
-  #end: { fault?: unknown } | undefined
+  #end: { error?: unknown } | undefined
   #wake: (() => void) | undefined
 
   /** Throws for more than `MAX_CONTENT_CODINGS`. */
@@ -57,7 +57,7 @@ export class ReceivedBody implements ChunkReader {
         this.#wake = resolve
       })
     }
-    if (this.#end !== undefined && 'fault' in this.#end) throw this.#end.fault
+    if (this.#end !== undefined && 'error' in this.#end) throw this.#end.error
     const value = this.#chunks.shift()
     if (value === undefined) return { done: true }
     this.#bytes -= value.length
@@ -75,11 +75,11 @@ export class ReceivedBody implements ChunkReader {
   }
 
   #fail(cause: Error): void {
-    this.stop({ fault: new TypeError('terminated', { cause }) })
+    this.stop({ error: new TypeError('terminated', { cause }) })
   }
 
   /** Ends the body. Its connection is used again if all of it has arrived, and closed otherwise. */
-  stop(end: { fault?: unknown }): void {
+  stop(end: { error?: unknown }): void {
     if (this.#end !== undefined) return
     this.#end = end
     const received = this.#received

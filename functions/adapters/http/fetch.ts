@@ -93,7 +93,7 @@ function exchange(
       isSettled = true
       reject(signal?.reason)
       if (body === null) sent.destroy()
-      else body.stop({ fault: signal?.reason })
+      else body.stop({ error: signal?.reason })
     }
     signal?.addEventListener('abort', abort)
     sent.on('error', (cause: NodeJS.ErrnoException) => {

@@ -3,7 +3,7 @@ import { networkCodeOf } from '#shared/registry/fetch.ts'
 import { errorNameOf, NO_ENDPOINT, statusOf } from '../aws/errors.ts'
 
 /** What an error of the KMS client means: the code, the reason in words, and whether a second try may help. */
-export interface KmsFault {
+export interface KmsFailure {
   code: 'KMS_REFUSED' | 'KMS_UNAVAILABLE'
   reason: string
   retry: boolean
@@ -44,7 +44,7 @@ const OUTAGES: Readonly<Record<string, string>> = {
  * Classifies an AWS SDK error by name and HTTP status. The message is omitted, because some AWS
  * errors echo parts of the signed request. `isSent` is false if no request has left yet.
  */
-export function describeKmsError(thrown: unknown, isSent = true): KmsFault {
+export function describeKmsError(thrown: unknown, isSent = true): KmsFailure {
   if (thrown instanceof AdmissionError) return unavailable(thrown.message, false)
   const name = errorNameOf(thrown)
   const status = statusOf(thrown)
@@ -81,10 +81,10 @@ function isUntimelySignature(thrown: unknown): boolean {
   return /^Signature (?:expired|not yet current)/.test(thrown.message)
 }
 
-function refused(reason: string): KmsFault {
+function refused(reason: string): KmsFailure {
   return { code: 'KMS_REFUSED', reason, retry: false }
 }
 
-function unavailable(reason: string, retry: boolean): KmsFault {
+function unavailable(reason: string, retry: boolean): KmsFailure {
   return { code: 'KMS_UNAVAILABLE', reason, retry }
 }

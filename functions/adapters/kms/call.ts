@@ -2,7 +2,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { KMS_BACKOFF_MS } from '#shared/limits/kms.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
-import type { KmsFault } from './aws-error.ts'
+import type { KmsFailure } from './aws-error.ts'
 
 /** One operation of a key service: what it is, how it is sent, and what its errors mean. */
 export interface KmsCall<T> {
@@ -13,7 +13,7 @@ export interface KmsCall<T> {
   /** The timeout of one attempt. */
   timeoutMs: number
   send: (signal: AbortSignal) => Promise<T>
-  describe(thrown: unknown): KmsFault
+  describe(thrown: unknown): KmsFailure
 }
 
 /**
@@ -28,7 +28,7 @@ export async function callKms<T>(call: KmsCall<T>): Promise<T> {
     try {
       return await withTimeout(signal, call.timeoutMs, call.doing, call.send, timedOut)
     } catch (thrown) {
-      const { error, retry } = toFault(thrown, call)
+      const { error, retry } = toDiagnostic(thrown, call)
       if (!retry || tries >= MAX_TRIES) throw error
       // If the request ends during the pause, the next try reports it.
       await wait(KMS_BACKOFF_MS * (1 + Math.random() / 2), signal).catch(() => undefined)
@@ -41,7 +41,7 @@ export function timedOut(): Error {
   return new DOMException('The operation was aborted due to timeout', 'TimeoutError')
 }
 
-function toFault(
+function toDiagnostic(
   thrown: unknown,
   { doing, signal, describe }: KmsCall<unknown>,
 ): { error: AdmissionError; retry: boolean } {

@@ -1,4 +1,4 @@
-import type { KmsFault } from './aws-error.ts'
+import type { KmsFailure } from './aws-error.ts'
 
 /** A non-200 response from Vault. The body is not read, because errors may echo the request. */
 export class VaultStatusError extends Error {
@@ -29,7 +29,7 @@ const STATUSES: Readonly<Record<number, string>> = {
 const TRANSIENT: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
 
 /** Classifies an error from a Vault call. */
-export function describeVaultError(thrown: unknown): KmsFault {
+export function describeVaultError(thrown: unknown): KmsFailure {
   if (thrown instanceof VaultStatusError) return describeStatus(thrown.status)
   if (thrown instanceof VaultAnswerError) {
     return unavailable(`no usable answer, ${thrown.message}`, false)
@@ -43,7 +43,7 @@ export function describeVaultError(thrown: unknown): KmsFault {
   return unavailable(`the connection failed${known ? ` (${code})` : ''}`, true)
 }
 
-function describeStatus(status: number): KmsFault {
+function describeStatus(status: number): KmsFailure {
   const said = `HTTP ${status}`
   const known = STATUSES[status]
   const reason = known === undefined ? said : `${known} (${said})`
@@ -56,6 +56,6 @@ function describeStatus(status: number): KmsFault {
   return { code: 'KMS_REFUSED', reason, retry: false }
 }
 
-function unavailable(reason: string, retry: boolean): KmsFault {
+function unavailable(reason: string, retry: boolean): KmsFailure {
   return { code: 'KMS_UNAVAILABLE', reason, retry }
 }

@@ -2,7 +2,7 @@ import { fetchFrom } from '#functions/adapters/ports.ts'
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
-import { asBundleFault } from '../faults.ts'
+import { asBundleError } from '../errors.ts'
 import { readR2 } from './r2.ts'
 import { unexpectedStatus, usableEtag } from './response.ts'
 import type { FetchContext, Fetched } from './types.ts'
@@ -27,7 +27,7 @@ export async function fetchBundle(
         return await readR2(source, etag, context)
     }
   } catch (thrown) {
-    throw asBundleFault(thrown, nameOf(source))
+    throw asBundleError(thrown, nameOf(source))
   }
 }
 

@@ -1,6 +1,6 @@
 import type { BundleSource } from '#functions/deployment/config.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
-import { refused, unavailable } from '../faults.ts'
+import { refused, unavailable } from '../errors.ts'
 import type { FetchContext, Fetched } from './types.ts'
 
 /** The members we use of an R2 binding. The object has no body if the precondition failed. */

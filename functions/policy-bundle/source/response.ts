@@ -1,6 +1,6 @@
 import type { AdmissionError } from '#shared/errors.ts'
 import { MAX_ETAG_CHARS } from '#shared/limits/policy-bundle.ts'
-import { unavailable } from '../faults.ts'
+import { unavailable } from '../errors.ts'
 
 const REDIRECTS = '; redirects are not followed'
 const HINTS: Readonly<Record<number, string>> = {

@@ -4,7 +4,7 @@ import { describeAwsError, loadCredentials, statusOf } from '#functions/adapters
 import type { BundleSource } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
-import { unavailable } from '../faults.ts'
+import { unavailable } from '../errors.ts'
 import { unexpectedStatus, usableEtag } from './response.ts'
 import type { FetchContext, Fetched } from './types.ts'
 

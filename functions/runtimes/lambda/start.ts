@@ -1,4 +1,4 @@
-import { logFault } from '#functions/adapters/log.ts'
+import { logError } from '#functions/adapters/log.ts'
 import { createApp, type LiveLoader, type Phases } from '#functions/app.ts'
 import { warmUp } from '../warm-up.ts'
 import { type LambdaHandler, toLambdaHandler } from './handler.ts'
@@ -14,7 +14,7 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<LambdaHa
     await warmUp(deployment, platform, phases)
   } catch (thrown) {
     // The function starts in any case, so that it can deny.
-    logFault(platform.log, thrown, 'starting')
+    logError(platform.log, thrown, 'starting')
   }
   return toLambdaHandler(app)
 }

@@ -1,7 +1,7 @@
 import { toBase64, utf8 } from '../../bytes.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
-import type { Answerer, HookCall, HookReply } from '../answerer.ts'
 import { objectAt, stringAt } from '../fields.ts'
+import type { HookCall, HookReply, WebhookClient } from '../webhook-client.ts'
 
 /**
  * What a webhook does, as a difference from a correct answer that allows at once.
@@ -20,10 +20,10 @@ export type ScriptedAnswer = JsonObject
  * Answers by webhook name, then by `*`. Each webhook goes through its list call by call, and
  * repeats the last entry.
  */
-export function scriptedAnswerer(
+export function createScriptedClient(
   scripts: Readonly<Record<string, readonly ScriptedAnswer[]>>,
-  otherwise?: Answerer,
-): Answerer {
+  otherwise?: WebhookClient,
+): WebhookClient {
   const byName = new Map(Object.entries(scripts))
   const turns = new Map<string, number>()
   return async (call) => {

@@ -19,8 +19,8 @@ export interface AdmissionExpression {
   path: string
   source: string
   readsManagedFields: boolean
-  /** An expression with a fault keeps its object from being stored. */
-  program: Program | { fault: string }
+  /** An expression with an error keeps its object from being stored. */
+  program: Program | { error: string }
 }
 
 /** Where an expression stands decides what it may name. */
@@ -79,7 +79,7 @@ export function compileExpression(
   const readsManagedFields = source.includes('managedFields')
   if ('evaluate' in made) return { name, path, source, readsManagedFields, program: made }
   field.errors.push({ path, ...made })
-  return { name, path, source, readsManagedFields, program: { fault: made.detail ?? made.type } }
+  return { name, path, source, readsManagedFields, program: { error: made.detail ?? made.type } }
 }
 
 function programOf(

@@ -63,7 +63,7 @@ export class Evaluator {
     const results: CelResult[] = []
     for (const expression of expressions) {
       const { program } = expression
-      if ('fault' in program) return new CelError(`compilation error: ${program.fault}`)
+      if ('error' in program) return new CelError(`compilation error: ${program.error}`)
       const { spent } = budget
       const result = program.evaluate(activation, options)
       this.#context.charge?.(budget.spent - spent)
@@ -83,7 +83,7 @@ export class Evaluator {
 
   #traced(variable: AdmissionExpression): NamedProgram['program'] {
     const { program } = variable
-    if ('fault' in program) return program
+    if ('error' in program) return program
     let hasStarted = false
     return {
       evaluateFor: (parent, activation) => {

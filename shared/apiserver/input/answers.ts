@@ -2,10 +2,10 @@ import { parseDuration } from '../../cel/library/time.ts'
 import { Duration } from '../../cel/values.ts'
 import { didYouMean } from '../../edit-distance.ts'
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../json.ts'
-import { MAX_FAULTS } from '../../limits/review.ts'
+import { MAX_ERRORS } from '../../limits/review.ts'
 import type { Path } from '../../policy/document/shape.ts'
 import { objectAt } from '../fields.ts'
-import type { InputFault, InputPlace } from '../source.ts'
+import type { InputError, InputPlace } from '../source.ts'
 import { readInputDocuments } from './documents.ts'
 
 export const SHORTHANDS = 'allow, deny[:message], timeout, down, garbage, delay:3s or http:503'
@@ -86,23 +86,23 @@ export function readAnswers(
 ): {
   scripts: Record<string, JsonObject[]>
   places: Map<string, InputPlace>
-  faults: InputFault[]
+  errors: InputError[]
 } {
-  const { documents, faults } = readInputDocuments(file, text)
+  const { documents, errors } = readInputDocuments(file, text)
   const scripts = new Map<string, JsonObject[]>()
   const places = new Map<string, InputPlace>()
   for (const { value, place } of documents) {
     const refuse: Refuse = (path, message) => {
-      if (faults.length < MAX_FAULTS)
-        faults.push({ message, place: { file, ...place(path, 'key') } })
+      if (errors.length < MAX_ERRORS)
+        errors.push({ message, place: { file, ...place(path, 'key') } })
     }
     if (!isJsonObject(value)) refuse([], 'expected a map from webhook names to answers')
     for (const [name, script] of Object.entries(objectAt(value))) {
       scripts.set(name, scriptOf(script, name, refuse))
-      if (places.size < MAX_FAULTS) places.set(name, { file, ...place([name], 'key') })
+      if (places.size < MAX_ERRORS) places.set(name, { file, ...place([name], 'key') })
     }
   }
-  return { scripts: Object.fromEntries(scripts), places, faults }
+  return { scripts: Object.fromEntries(scripts), places, errors }
 }
 
 function scriptOf(script: JsonValue, name: string, refuse: Refuse): JsonObject[] {

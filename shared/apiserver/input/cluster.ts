@@ -4,7 +4,7 @@ import type { ClusterState } from '../context.ts'
 import { nameOf, stringAt, withMetadata } from '../fields.ts'
 import { storageKeyOf } from '../server/cluster.ts'
 import { loadChain } from '../server/load.ts'
-import type { InputFault, InputObject } from '../source.ts'
+import type { InputError, InputObject } from '../source.ts'
 import { type GroupResource, resourceText } from '../status.ts'
 import type { AdmissionChain, ChainPorts, ChainRequest, ChainResult } from '../types.ts'
 import type { SimulationInput } from './options.ts'
@@ -84,13 +84,13 @@ export class GrowingCluster {
   }
 
   /** Rebuilds the chain if `next` needs it. A run of policies, or one of CRDs, takes effect together. */
-  async settle(next?: JsonObject): Promise<readonly InputFault[]> {
+  async settle(next?: JsonObject): Promise<readonly InputError[]> {
     if (this.#changedGroup === undefined || (next && groupOf(next) === this.#changedGroup))
       return []
     const { minor, isComplete } = this.#chain.cluster
     const loaded = await loadChain({ objects: [...this.#objects.values()], minor, isComplete })
     this.#changedGroup = undefined
-    if (!loaded.ok) return loaded.faults
+    if (!loaded.ok) return loaded.errors
     this.#chain = loaded.chain
     this.#added.clear()
     return []

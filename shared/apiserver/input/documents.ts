@@ -1,19 +1,19 @@
 import { isJsonObject, type JsonValue } from '../../json.ts'
 import { MAX_INPUT_BYTES, MAX_INPUT_VALUES } from '../../limits/inputs.ts'
-import { MAX_FAULTS } from '../../limits/review.ts'
+import { MAX_ERRORS } from '../../limits/review.ts'
 import { Source } from '../../policy/document/places.ts'
 import { type SourceDocument, sourceDocument } from '../../policy/document/read.ts'
 import { parsePart } from '../../yaml/document.ts'
-import type { Outline } from '../../yaml/outline.ts'
 import type { TextPart } from '../../yaml/parts.ts'
+import type { SourceNode } from '../../yaml/source-node.ts'
 import { splitDocuments } from '../../yaml/split.ts'
-import type { InputFault } from '../source.ts'
+import type { InputError } from '../source.ts'
 
 /** A document or an item of a List, and where it stands in its file. */
 export interface WrittenValue {
   value: JsonValue
   source: Source
-  outline(): Outline
+  outline(): SourceNode
   /** Offsets in `source`, in order. */
   comments: readonly number[]
 }
@@ -22,12 +22,12 @@ export interface WrittenValue {
 export function readInputDocuments(
   file: string,
   text: string,
-): { documents: SourceDocument<JsonValue>[]; faults: InputFault[] } {
-  const { values, faults } = keepAll(file, text, eachDocument(file, text))
-  return { documents: values.map((each) => sourceDocument(each.source, each.outline())), faults }
+): { documents: SourceDocument<JsonValue>[]; errors: InputError[] } {
+  const { values, errors } = keepAll(file, text, eachDocument(file, text))
+  return { documents: values.map((each) => sourceDocument(each.source, each.outline())), errors }
 }
 
-function* eachDocument(file: string, text: string): Generator<WrittenValue | InputFault> {
+function* eachDocument(file: string, text: string): Generator<WrittenValue | InputError> {
   for (const part of splitDocuments(text)) {
     const read = readPart(file, part)
     if (Array.isArray(read)) yield* read
@@ -35,38 +35,38 @@ function* eachDocument(file: string, text: string): Generator<WrittenValue | Inp
   }
 }
 
-export function readPart(file: string, part: TextPart): WrittenValue | InputFault[] {
+export function readPart(file: string, part: TextPart): WrittenValue | InputError[] {
   const parsed = parsePart(part)
   const source = new Source(parsed.text, part)
   if ('value' in parsed) {
     return { value: parsed.value, source, outline: parsed.outline, comments: parsed.comments }
   }
-  return parsed.faults.map(({ message, offset }) => ({
+  return parsed.errors.map(({ message, offset }) => ({
     message,
     place: { file, ...source.place(offset) },
   }))
 }
 
-/** All that is read from a text, or one fault if that is too much to hold at once. */
+/** All that is read from a text, or one error if that is too much to hold at once. */
 export function keepAll<Value extends WrittenValue>(
   file: string,
   text: string,
-  read: Iterable<Value | InputFault>,
-): { values: Value[]; faults: InputFault[] } {
+  read: Iterable<Value | InputError>,
+): { values: Value[]; errors: InputError[] } {
   const message = 'too much for one file: split it, or leave out what admission does not read'
-  const refused = { values: [], faults: [{ message, place: { file, line: 1, column: 1 } }] }
+  const refused = { values: [], errors: [{ message, place: { file, line: 1, column: 1 } }] }
   if (text.length > MAX_INPUT_BYTES) return refused
   const values: Value[] = []
-  const faults: InputFault[] = []
+  const errors: InputError[] = []
   let count = 0
   for (const each of read) {
     if ('value' in each) {
       values.push(each)
       count += countValues(each.value)
       if (count > MAX_INPUT_VALUES) return refused
-    } else if (faults.push(each) === MAX_FAULTS) break
+    } else if (errors.push(each) === MAX_ERRORS) break
   }
-  return { values, faults }
+  return { values, errors }
 }
 
 function countValues(value: JsonValue): number {

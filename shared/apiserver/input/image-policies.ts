@@ -3,7 +3,7 @@ import { loadPolicies } from '../../policy/compile/load.ts'
 import type { LoadOptions } from '../../policy/document/options.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { nameOf, stringAt } from '../fields.ts'
-import type { InputFault, InputObject } from '../source.ts'
+import type { InputError, InputObject } from '../source.ts'
 
 export function isException({ object }: InputObject): boolean {
   return object.kind === 'PolicyException'
@@ -15,20 +15,20 @@ export function imagePolicyKey({ object }: InputObject, namespace = 'default'): 
   return `${stringAt(object, 'metadata', 'namespace') || namespace}/${nameOf(object)}`
 }
 
-/** Compiles image policies and exceptions that are read already. Those with faults are left out. */
+/** Compiles image policies and exceptions that are read already. Those with errors are left out. */
 export async function compileImagePolicies(
   inputs: readonly InputObject[],
   options: LoadOptions,
-): Promise<{ policies: CompiledPolicy[]; faults: InputFault[] }> {
+): Promise<{ policies: CompiledPolicy[]; errors: InputError[] }> {
   const byName = new Map(inputs.map((input, index) => [`document ${index + 1}`, input]))
   const files = [...byName].map(([name, { object }]) => ({ name, text: stringifyJson(object) }))
-  const { policies, faults } = await loadPolicies(files, options)
+  const { policies, errors } = await loadPolicies(files, options)
   return {
     policies: policies.map((policy) => {
       const place = byName.get(policy.source.replace(/:\d+$/, ''))?.locate?.('')
       return { ...policy, source: place === undefined ? '' : `${place.file}:${place.line}` }
     }),
-    faults: faults.map(({ file, path, message }) => ({
+    errors: errors.map(({ file, path, message }) => ({
       message: path === '' ? message : `${path}: ${message}`,
       place: byName.get(file)?.locate?.(path),
     })),

@@ -1,16 +1,16 @@
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { cutList, startOfItem } from '../../yaml/items.ts'
-import { childOf, type Outline } from '../../yaml/outline.ts'
 import type { TextPart } from '../../yaml/parts.ts'
+import { childOf, type SourceNode } from '../../yaml/source-node.ts'
 import { fieldAt, stringAt } from '../fields.ts'
-import type { InputFault } from '../source.ts'
+import type { InputError } from '../source.ts'
 import { readPart, type WrittenValue } from './documents.ts'
 
 /** A List, taken apart. */
 export interface OpenList {
   /** Its other fields, and the comments that belong to no item. */
   envelope: readonly WrittenValue[]
-  items: Iterable<WrittenValue | InputFault>
+  items: Iterable<WrittenValue | InputError>
 }
 
 /** A custom kind may end in `List` too, so the items decide. */
@@ -30,13 +30,13 @@ export function openUnparsedList(
 ): OpenList | undefined {
   const cut = cutList(document)
   if (cut === undefined) return undefined
-  const envelope = cut.envelope.flatMap<WrittenValue | InputFault>((part) => readPart(file, part))
+  const envelope = cut.envelope.flatMap<WrittenValue | InputError>((part) => readPart(file, part))
   if (!envelope.every((each) => 'value' in each)) return undefined
   const list = joined(envelope)
   if (!isList(list)) return undefined
   const parts = cut.items
   const areAllWanted = isWanted(stringAt(list, 'kind'))
-  function* items(): Generator<WrittenValue | InputFault> {
+  function* items(): Generator<WrittenValue | InputError> {
     for (const part of parts) {
       if (!areAllWanted && !isWanted(part.text)) continue
       const read = readPart(file, part)
@@ -73,7 +73,7 @@ export function openParsedList(list: WrittenValue): OpenList {
 /** Each item takes the comments up to where the next one begins. */
 function* itemsOf(
   { source, comments }: WrittenValue,
-  { children, start }: Outline,
+  { children, start }: SourceNode,
   list: JsonValue,
 ): Generator<WrittenValue> {
   const { text } = source

@@ -2,7 +2,7 @@ import type { JsonValue } from '../../json.ts'
 import { isPolicyKind, isTypo, POLICY_GROUP } from '../../policy/document/kinds.ts'
 import type { Path } from '../../policy/document/shape.ts'
 import { fieldAt, stringAt } from '../fields.ts'
-import type { InputFault, InputObject, InputPlace } from '../source.ts'
+import type { InputError, InputObject, InputPlace } from '../source.ts'
 import { keepAll } from './documents.ts'
 import { eachObject, type WrittenObject } from './stream.ts'
 
@@ -10,9 +10,9 @@ import { eachObject, type WrittenObject } from './stream.ts'
 export function readObjects(
   file: string,
   text: string,
-): { objects: InputObject[]; faults: InputFault[] } {
-  const { values, faults } = keepAll(file, text, eachObject(file, text))
-  return { objects: values.map((each) => inputObjectOf(file, each)), faults }
+): { objects: InputObject[]; errors: InputError[] } {
+  const { values, errors } = keepAll(file, text, eachObject(file, text))
+  return { objects: values.map((each) => inputObjectOf(file, each)), errors }
 }
 
 export function inputObjectOf(

@@ -1,6 +1,6 @@
 import { nameOf, stringAt } from '../fields.ts'
 import { loadChain } from '../server/load.ts'
-import type { InputFault, InputObject } from '../source.ts'
+import type { InputError, InputObject } from '../source.ts'
 import { StatusError } from '../status.ts'
 import type { ChainPorts, ChainRequest, Simulation } from '../types.ts'
 import { GrowingCluster, givenObjects, identityOf, placed } from './cluster.ts'
@@ -11,22 +11,22 @@ import { manifestTarget, Unsendable } from './target.ts'
 
 /**
  * Submits manifests one after the other, as kubectl does. A manifest that cannot be sent is a
- * fault, and the others are sent all the same.
+ * error, and the others are sent all the same.
  */
 export async function simulate(
   input: SimulationInput,
   ports: ChainPorts,
-): Promise<{ simulations: Simulation[]; faults: InputFault[] }> {
+): Promise<{ simulations: Simulation[]; errors: InputError[] }> {
   const objects = givenObjects(input)
   const loaded = await loadChain({ objects, minor: input.minor, isComplete: input.isComplete })
-  const faults = loaded.ok ? unrelatedOld(input) : [...loaded.faults]
-  if (!loaded.ok || faults.length > 0) return { simulations: [], faults }
+  const errors = loaded.ok ? unrelatedOld(input) : [...loaded.errors]
+  if (!loaded.ok || errors.length > 0) return { simulations: [], errors }
   const submission = new Submission(new GrowingCluster(loaded.chain, objects), input, ports)
-  return { simulations: await submission.run(), faults: submission.faults }
+  return { simulations: await submission.run(), errors: submission.errors }
 }
 
 /** Old objects that match no manifest would silently turn the UPDATE into a CREATE. */
-function unrelatedOld({ old = [], manifests, namespace }: SimulationInput): InputFault[] {
+function unrelatedOld({ old = [], manifests, namespace }: SimulationInput): InputError[] {
   const identity = ({ object }: InputObject) => identityOf(placed(object, namespace))
   const submitted = new Set(manifests.map(identity))
   if (old.some((each) => submitted.has(identity(each)))) return []
@@ -37,7 +37,7 @@ function unrelatedOld({ old = [], manifests, namespace }: SimulationInput): Inpu
 }
 
 class Submission {
-  readonly faults: InputFault[] = []
+  readonly errors: InputError[] = []
   readonly #cluster: GrowingCluster
   readonly #input: SimulationInput
   readonly #ports: ChainPorts
@@ -52,7 +52,7 @@ class Submission {
   async run(): Promise<Simulation[]> {
     const submitted: Simulation[] = []
     for (const manifest of this.#input.manifests) {
-      this.faults.push(...(await this.#cluster.settle(manifest.object)))
+      this.errors.push(...(await this.#cluster.settle(manifest.object)))
       const request = this.#requestFor(manifest)
       if (request === undefined || this.#isRepeatedCollection(request)) continue
       const simulation = await this.#play(request)
@@ -62,7 +62,7 @@ class Submission {
     }
     if (this.#input.hasControllers === false) return submitted
     // Controllers keep trying, so they also find what stands after their workload.
-    this.faults.push(...(await this.#cluster.settle()))
+    this.errors.push(...(await this.#cluster.settle()))
     const all: Simulation[] = []
     for (const simulation of submitted) all.push(...(await this.#withDependents(simulation)))
     return all
@@ -78,7 +78,7 @@ class Submission {
     } catch (thrown) {
       if (!(thrown instanceof Unsendable || thrown instanceof StatusError)) throw thrown
       const place = manifest.locate?.(thrown instanceof Unsendable ? thrown.path : '')
-      this.faults.push({ message: thrown.message, place })
+      this.errors.push({ message: thrown.message, place })
       return undefined
     }
   }

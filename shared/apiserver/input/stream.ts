@@ -1,9 +1,9 @@
 import { isJsonObject, type JsonObject } from '../../json.ts'
-import { MAX_FAULTS } from '../../limits/review.ts'
+import { MAX_ERRORS } from '../../limits/review.ts'
 import { splitDocuments } from '../../yaml/split.ts'
 import { UNRENDERED_TEMPLATE } from '../../yaml/survey.ts'
 import { stringAt } from '../fields.ts'
-import type { InputFault } from '../source.ts'
+import type { InputError } from '../source.ts'
 import { readPart, type WrittenValue } from './documents.ts'
 import { isList, type OpenList, openParsedList, openUnparsedList } from './lists.ts'
 
@@ -13,15 +13,15 @@ export interface WrittenObject extends WrittenValue {
   around: readonly WrittenValue[]
 }
 
-type Reading = Generator<WrittenObject | InputFault>
+type Reading = Generator<WrittenObject | InputError>
 
-/** The objects and faults of a YAML or JSON text, one at a time, with Lists expanded. Never throws. */
+/** The objects and errors of a YAML or JSON text, one at a time, with Lists expanded. Never throws. */
 export function* eachObject(file: string, text: string): Reading {
-  let faults = 0
+  let errors = 0
   let isTemplate = false
   for (const each of readFile(file, text, () => true)) {
     if ('message' in each) {
-      if (++faults === MAX_FAULTS) {
+      if (++errors === MAX_ERRORS) {
         yield { message: 'too many faults: the rest of the file is not read', place: each.place }
         return
       }
@@ -33,7 +33,7 @@ export function* eachObject(file: string, text: string): Reading {
   }
 }
 
-/** Like `eachObject`, without the faults. It parses only what could be of these kinds. */
+/** Like `eachObject`, without the errors. It parses only what could be of these kinds. */
 export function* eachObjectOfKinds(
   file: string,
   text: string,
@@ -41,10 +41,10 @@ export function* eachObjectOfKinds(
 ): Generator<WrittenObject> {
   const spelling = spellingOf(kinds)
   if (!spelling.test(text)) return
-  let faults = 0
+  let errors = 0
   for (const each of readFile(file, text, (part) => spelling.test(part))) {
     if ('message' in each) {
-      if (++faults === MAX_FAULTS) return
+      if (++errors === MAX_ERRORS) return
     } else if (kinds.has(stringAt(each.value, 'kind'))) yield each
   }
 }
@@ -84,7 +84,7 @@ function asObject(
   file: string,
   { value, source, outline, comments }: WrittenValue,
   around: readonly WrittenValue[],
-): WrittenObject | InputFault {
+): WrittenObject | InputError {
   const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
   if (!isJsonObject(value) || missing.length > 0) {
     const message = `not a Kubernetes object: ${missing.join(' and ')} not set`

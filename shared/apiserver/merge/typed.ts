@@ -45,8 +45,8 @@ function listErrors(list: JsonValue, schema: TypeSchema, path: string): string[]
   const seen = new Set<string>()
   const errors: string[][] = []
   for (const [index, element] of elements.entries()) {
-    const fault = whyUnidentified(element, schema)
-    if (fault) return [...errors.flat(), `${path}: element ${index}: associative list ${fault}`]
+    const error = whyUnidentified(element, schema)
+    if (error) return [...errors.flat(), `${path}: element ${index}: associative list ${error}`]
     if (seen.has(element.id)) errors.push([`${path}: duplicate entries for key ${element.step}`])
     seen.add(element.id)
     errors.push(errorsIn(element.value, element.schema, path + element.step))

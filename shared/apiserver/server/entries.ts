@@ -1,13 +1,13 @@
 import { isJsonEqual } from '../../json.ts'
 import { type Catalog, DecodeError } from '../catalog.ts'
 import { nameOf, stringAt, withMetadata } from '../fields.ts'
-import type { InputFault, InputObject, InputPlace } from '../source.ts'
+import type { InputError, InputObject, InputPlace } from '../source.ts'
 import { resourceText } from '../status.ts'
 import { type ClusterEntry, storageKeyOf } from './cluster.ts'
 
 interface Entries {
   entries: ClusterEntry[]
-  faults: InputFault[]
+  errors: InputError[]
   /** Unknown fields. The API server drops them, but a misspelled selector changes every verdict. */
   dropped: string[]
 }
@@ -15,7 +15,7 @@ interface Entries {
 /** Decodes the objects of a cluster. An object may be given twice only if both copies are equal. */
 export function readEntries(inputs: readonly InputObject[], catalog: Catalog): Entries {
   const entries = new Map<string, ClusterEntry>()
-  const faults: InputFault[] = []
+  const errors: InputError[] = []
   const dropped: string[] = []
   for (const input of inputs) {
     const { object, locate } = input
@@ -34,10 +34,10 @@ export function readEntries(inputs: readonly InputObject[], catalog: Catalog): E
       }
     } catch (thrown) {
       if (!(thrown instanceof DecodeError)) throw thrown
-      faults.push({ message: `${subject}: ${thrown.message}`, place: locate?.(thrown.path) })
+      errors.push({ message: `${subject}: ${thrown.message}`, place: locate?.(thrown.path) })
     }
   }
-  return { entries: [...entries.values()], faults, dropped }
+  return { entries: [...entries.values()], errors, dropped }
 }
 
 function at(place: InputPlace | undefined): string {

@@ -5,7 +5,7 @@ import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { mutatingPolicies } from '../policies/mutating.ts'
 import { validatingPolicies } from '../policies/validating.ts'
-import type { InputFault } from '../source.ts'
+import type { InputError } from '../source.ts'
 import { fieldErrorText, invalid } from '../status.ts'
 import type { AdmissionChain, ChainOptions, LoadedChain } from '../types.ts'
 import { hooksOf } from '../webhooks/hook.ts'
@@ -23,27 +23,27 @@ const LEGACY =
 
 /** Builds the admission chain of a cluster from its objects. */
 export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
-  const { chain, faults } = await loadUsable(options)
-  return faults.length > 0 ? { ok: false, faults } : { ok: true, chain }
+  const { chain, errors } = await loadUsable(options)
+  return errors.length > 0 ? { ok: false, errors } : { ok: true, chain }
 }
 
 /** The chain of the objects that an API server would store, and what is wrong with the others. */
 export async function loadUsable(
   options: ChainOptions,
-): Promise<{ chain: AdmissionChain; entries: ClusterEntry[]; faults: InputFault[] }> {
+): Promise<{ chain: AdmissionChain; entries: ClusterEntry[]; errors: InputError[] }> {
   const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [] } = options
   const definitions = objects
     .map(({ object }) => object)
     .filter(({ kind }) => kind === 'CustomResourceDefinition')
   const settings = { minor, isComplete, catalog: await loadCatalog({ minor, definitions }) }
-  const { entries: given, faults: undecodable, dropped } = readEntries(objects, settings.catalog)
+  const { entries: given, errors: undecodable, dropped } = readEntries(objects, settings.catalog)
   const past = pastContext(clusterStateOf(given, settings), 0)
   const stored = given.map((entry) => ({
     ...entry,
     object: asStored(entry.object, entry.resource, past),
   }))
   const isDumped = (index: number) => stringAt(given[index]?.object, 'metadata', 'uid') !== ''
-  const refused = stored.map((entry, index) => configurationFaults(entry, isDumped(index), past))
+  const refused = stored.map((entry, index) => configurationErrors(entry, isDumped(index), past))
   const entries = stored.filter((_, index) => refused[index]?.length === 0)
   const cluster = clusterStateOf(entries, settings)
   const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
@@ -52,15 +52,15 @@ export async function loadUsable(
     for (const text of dropped) run.assume(text)
     return admitRequest(request, stages, run)
   }
-  return { chain: { cluster, admit }, entries, faults: [...refused.flat(), ...undecodable] }
+  return { chain: { cluster, admit }, entries, errors: [...refused.flat(), ...undecodable] }
 }
 
 /** Only what configures the chain has to be valid. Of other objects, a sketch is often enough. */
-function configurationFaults(
+function configurationErrors(
   { object, resource, locate }: ClusterEntry,
   isDumped: boolean,
   context: ChainContext,
-): InputFault[] {
+): InputError[] {
   if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
   return objectErrors(creationOf(object, resource), context)
     .filter((error) => !(isDumped && LEGACY.test(fieldErrorText(error))))

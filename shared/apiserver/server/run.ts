@@ -1,13 +1,13 @@
 import type { JsonObject } from '../../json.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '../../limits/api-server.ts'
-import type { Answerer } from '../answerer.ts'
 import { changesBetween } from '../changes.ts'
 import type { ClusterState, RequestAttributes } from '../context.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
 import { type ServerStatus, StatusError } from '../status.ts'
 import type { StepReport, TraceStage, TraceStep } from '../trace.ts'
 import type { ChainObserver, ChainPorts, ChainResult } from '../types.ts'
+import type { WebhookClient } from '../webhook-client.ts'
 import { HookAllowance } from '../webhooks/allowance.ts'
 import type { HookContext } from '../webhooks/hook.ts'
 import { bareNamespace, givenNamespace, namespaceAssumption } from './cluster.ts'
@@ -45,7 +45,7 @@ export class RequestRun implements HookContext {
     this.#limitMs = Math.min(timeoutMs || REQUEST_TIMEOUT_MS, REQUEST_TIMEOUT_MS)
   }
 
-  readonly answer: Answerer = async (call) => {
+  readonly answer: WebhookClient = async (call) => {
     const reply = await this.#ports.answer(call)
     if (reply.concurrentChange) this.concurrentChanges.push(reply.concurrentChange)
     return reply

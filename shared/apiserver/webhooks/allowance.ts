@@ -1,7 +1,7 @@
 import type { JsonObject, JsonValue } from '../../json.ts'
 import { CHARS_PER_VALUE, MAX_WEBHOOK_VALUES } from '../../limits/api-server.ts'
 import { MAX_PATCH_COPY_BYTES } from '../../limits/review.ts'
-import type { Answerer } from '../answerer.ts'
+import type { WebhookClient } from '../webhook-client.ts'
 
 export const ALLOWANCE_SPENT =
   'the answers and patches before it are all that one request can simulate'
@@ -18,7 +18,7 @@ export class HookAllowance {
   }
 
   /** Counts each answer, and drops those that arrive after the allowance is spent. */
-  metered(answer: Answerer): Answerer {
+  metered(answer: WebhookClient): WebhookClient {
     return async (call) => {
       const reply = await answer(call)
       if (this.isSpent) return { by: 'nobody', type: 'unknown', reason: ALLOWANCE_SPENT }

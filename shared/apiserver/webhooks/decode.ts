@@ -29,8 +29,8 @@ const MEMBERS: readonly (readonly [string, string, string, string, string?])[] =
 export function decodeReview(body: string, apiVersion: string): JsonObject {
   const review = parseBody(body) ?? {}
   if (!isJsonObject(review)) throw undecodable(cannotUnmarshal(review, TYPE_META))
-  const fault = kindFault(review, apiVersion) ?? memberFault(review) ?? patchMemberFault(review)
-  if (fault !== undefined) throw clientFailure(fault)
+  const error = kindError(review, apiVersion) ?? memberError(review) ?? patchMemberError(review)
+  if (error !== undefined) throw clientFailure(error)
   return review
 }
 
@@ -56,7 +56,7 @@ function undecodable(cause: string): CallFailure {
 
 const KNOWN_KINDS = /^(admission\.k8s\.io\/v1(beta1)? AdmissionReview|v1 Status)$/
 
-function kindFault(review: JsonObject, wanted: string): string | undefined {
+function kindError(review: JsonObject, wanted: string): string | undefined {
   const apiVersion = stringAt(review, 'apiVersion') || wanted
   const kind = stringAt(review, 'kind') || 'AdmissionReview'
   if (!KNOWN_KINDS.test(`${apiVersion} ${kind}`)) {
@@ -67,7 +67,7 @@ function kindFault(review: JsonObject, wanted: string): string | undefined {
   return from === to ? undefined : `converting ${from} to ${to}: unknown conversion`
 }
 
-function memberFault(review: JsonObject): string | undefined {
+function memberError(review: JsonObject): string | undefined {
   for (const [path, type, struct, goType, itemType] of MEMBERS) {
     const value = fieldAt(review, ...path.split('.')) ?? null
     if (value === null) continue
@@ -82,7 +82,7 @@ function memberFault(review: JsonObject): string | undefined {
 }
 
 /** A patch that was not encoded is taken for a list of bytes, so an empty list passes as no patch. */
-function patchMemberFault(review: JsonObject): string | undefined {
+function patchMemberError(review: JsonObject): string | undefined {
   const patch = fieldAt(review, 'response', 'patch') ?? ''
   if (typeof patch === 'string') return undefined
   const field = 'AdmissionResponse.response.patch'

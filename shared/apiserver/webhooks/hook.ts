@@ -1,12 +1,12 @@
 import type { Phase } from '../../admission/response.ts'
 import type { JsonObject } from '../../json.ts'
-import type { Answerer } from '../answerer.ts'
 import type { ChainContext } from '../context.ts'
 import { compileConditions } from '../expressions/conditions.ts'
 import { fieldAt, nameOf, objectAt, objectsAt, stringAt, stringsAt } from '../fields.ts'
 import { criteriaOf, type MatchCriteria } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import type { StepReport } from '../trace.ts'
+import type { WebhookClient } from '../webhook-client.ts'
 import type { HookAllowance } from './allowance.ts'
 
 /** One entry of a webhook configuration, ready to be matched and called. */
@@ -31,7 +31,7 @@ export interface Hook {
 
 /** What calling a webhook needs beyond other stages: someone to answer, and time. */
 export interface HookContext extends ChainContext {
-  answer: Answerer
+  answer: WebhookClient
   allowance: HookAllowance
   /** What is left of the request's time. */
   remainingMs(): number

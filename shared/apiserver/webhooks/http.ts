@@ -3,8 +3,8 @@ import {
   MAX_WEBHOOK_REDIRECTS,
   MAX_WEBHOOK_RETRIES,
 } from '../../limits/api-server.ts'
-import type { Answerer, HookCall, HookReply } from '../answerer.ts'
 import { stringAt } from '../fields.ts'
+import type { HookCall, HookReply, WebhookClient } from '../webhook-client.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
 import { parseLeniently } from './go-json.ts'
 
@@ -15,9 +15,9 @@ type Unasked = Extract<HookReply, { type: 'unknown' }>
 export class HookClient {
   ms = 0
   readonly exchanges: { call: HookCall; reply: HookReply }[] = []
-  readonly #answer: Answerer
+  readonly #answer: WebhookClient
 
-  constructor(answer: Answerer) {
+  constructor(answer: WebhookClient) {
     this.#answer = answer
   }
 

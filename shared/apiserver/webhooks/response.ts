@@ -32,8 +32,8 @@ export function readResponse(body: string, asked: Asked): HookResponse {
   const patch = patchText(stringAt(response, 'patch'))
   // In v1beta1 nothing else is checked, and any patch is a JSON patch.
   const isChecked = asked.apiVersion === ADMISSION_API_VERSION
-  const fault = identityFault(review, asked) ?? patchFault(patch, response.patchType, asked.phase)
-  if (isChecked && fault !== undefined) throw invalidResponse(fault)
+  const error = identityError(review, asked) ?? patchError(patch, response.patchType, asked.phase)
+  if (isChecked && error !== undefined) throw invalidResponse(error)
   const annotations = objectAt(response, 'auditAnnotations')
   return {
     allowed: response.allowed === true,
@@ -51,7 +51,7 @@ function invalidResponse(cause: string): CallFailure {
   return new CallFailure(`received invalid webhook response: ${cause}`)
 }
 
-function identityFault(review: JsonObject, { uid, apiVersion }: Asked): string | undefined {
+function identityError(review: JsonObject, { uid, apiVersion }: Asked): string | undefined {
   const answered = stringAt(review, 'response', 'uid')
   if (answered !== uid) return `expected response.uid="${uid}", got ${JSON.stringify(answered)}`
   const found = `${stringAt(review, 'apiVersion') || '/'}, Kind=${stringAt(review, 'kind')}`
@@ -59,7 +59,7 @@ function identityFault(review: JsonObject, { uid, apiVersion }: Asked): string |
   return found === expected ? undefined : `expected webhook response of ${expected}, got ${found}`
 }
 
-function patchFault(patch: string, type: JsonValue | undefined, phase: Phase): string | undefined {
+function patchError(patch: string, type: JsonValue | undefined, phase: Phase): string | undefined {
   const hasType = typeof type === 'string'
   if (patch === '' && !hasType) return undefined
   if (phase === 'validate') {

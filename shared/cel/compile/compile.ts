@@ -1,7 +1,7 @@
 import type { Node } from '../ast.ts'
 import { type Places, walk } from '../tree.ts'
 import type { CompileResult, TypeName } from '../types.ts'
-import { type CheckFault, type CheckResult, check } from './check/check.ts'
+import { type CheckError, type CheckResult, check } from './check/check.ts'
 import { TypeLimit } from './check/infer.ts'
 import { validate } from './check/validators.ts'
 import type { Environment } from './environment.ts'
@@ -36,13 +36,13 @@ export function compile(
   }
   const { places } = parsed
   const checked = check(parsed.ast, places, environment)
-  const faults =
-    checked.faults.length > 0 ? checked.faults : validated(checked, places, environment)
-  if (faults.length > 0) {
-    const issues = faults.map(({ offset, message }) => issueAt('check', source, offset, message))
+  const errors =
+    checked.errors.length > 0 ? checked.errors : validated(checked, places, environment)
+  if (errors.length > 0) {
+    const issues = errors.map(({ offset, message }) => issueAt('check', source, offset, message))
     return { ok: false, issues: sortIssues(issues) }
   }
-  const refused = resultFault(checked.type, environment, options.allowedTypes)
+  const refused = resultError(checked.type, environment, options.allowedTypes)
   if (refused !== undefined) {
     return { ok: false, issues: [issueAt('check', source, 0, refused)] }
   }
@@ -53,12 +53,12 @@ export function compile(
   }
 }
 
-/** Runs the AST validators, reporting a `TypeLimit` as a fault. */
+/** Runs the AST validators, reporting a `TypeLimit` as an error. */
 function validated(
   checked: CheckResult,
   places: Places,
   environment: Environment,
-): readonly CheckFault[] {
+): readonly CheckError[] {
   try {
     return validate(checked, places, environment)
   } catch (thrown) {
@@ -83,7 +83,7 @@ export function compileUnchecked(source: string, environment: Environment): Comp
 }
 
 /** The API server's error message for a result of the wrong type. */
-function resultFault(
+function resultError(
   type: Type,
   environment: Environment,
   allowed: readonly TypeName[] | undefined,

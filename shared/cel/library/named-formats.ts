@@ -1,7 +1,7 @@
 import { utf8Length } from '../code-points.ts'
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { type CelValue, NONE, Opaque, Optional } from '../values.ts'
-import { requestUrlFault } from './url.ts'
+import { requestUrlError } from './url.ts'
 
 /** Returns the validation errors; empty for a valid string. */
 type Validate = (text: string) => string[]
@@ -58,22 +58,22 @@ function tooLong(text: string, limit: number, unit: 'bytes' | 'characters'): str
 }
 
 export function dns1123Label(text: string): string[] {
-  const faults = tooLong(text, 63, 'characters')
-  if (matches(LABEL_1123, text)) return faults
-  if (matches(SUBDOMAIN_1123, text)) return [...faults, 'must not contain dots']
-  return [...faults, mismatch(MESSAGES.label1123, LABEL_1123, 'my-name', '123-abc')]
+  const errors = tooLong(text, 63, 'characters')
+  if (matches(LABEL_1123, text)) return errors
+  if (matches(SUBDOMAIN_1123, text)) return [...errors, 'must not contain dots']
+  return [...errors, mismatch(MESSAGES.label1123, LABEL_1123, 'my-name', '123-abc')]
 }
 
 export function dns1123Subdomain(text: string): string[] {
-  const faults = tooLong(text, 253, 'characters')
-  if (matches(SUBDOMAIN_1123, text)) return faults
-  return [...faults, mismatch(MESSAGES.subdomain1123, SUBDOMAIN_1123, 'example.com')]
+  const errors = tooLong(text, 253, 'characters')
+  if (matches(SUBDOMAIN_1123, text)) return errors
+  return [...errors, mismatch(MESSAGES.subdomain1123, SUBDOMAIN_1123, 'example.com')]
 }
 
 export function dns1035Label(text: string): string[] {
-  const faults = tooLong(text, 63, 'characters')
-  if (matches(LABEL_1035, text)) return faults
-  return [...faults, mismatch(MESSAGES.label1035, LABEL_1035, 'my-name', 'abc-123')]
+  const errors = tooLong(text, 63, 'characters')
+  if (matches(LABEL_1035, text)) return errors
+  return [...errors, mismatch(MESSAGES.label1035, LABEL_1035, 'my-name', 'abc-123')]
 }
 
 const QUALIFIED_EXAMPLES = ['MyName', 'my.name', '123-abc']
@@ -88,25 +88,25 @@ export function qualifiedName(text: string): string[] {
     ]
   }
   const prefix = parts.length === 2 ? parts[0] : undefined
-  return [...prefixFaults(prefix), ...nameFaults(name).map((fault) => `name part ${fault}`)]
+  return [...prefixErrors(prefix), ...nameErrors(name).map((error) => `name part ${error}`)]
 }
 
-function prefixFaults(prefix: string | undefined): string[] {
+function prefixErrors(prefix: string | undefined): string[] {
   if (prefix === undefined) return []
-  const faults = prefix === '' ? ['must be non-empty'] : dns1123Subdomain(prefix)
-  return faults.map((fault) => `prefix part ${fault}`)
+  const errors = prefix === '' ? ['must be non-empty'] : dns1123Subdomain(prefix)
+  return errors.map((error) => `prefix part ${error}`)
 }
 
-function nameFaults(name: string): string[] {
-  const faults = name === '' ? ['must be non-empty'] : tooLong(name, 63, 'bytes')
-  if (matches(QUALIFIED, name)) return faults
-  return [...faults, mismatch(MESSAGES.qualified, QUALIFIED, ...QUALIFIED_EXAMPLES)]
+function nameErrors(name: string): string[] {
+  const errors = name === '' ? ['must be non-empty'] : tooLong(name, 63, 'bytes')
+  if (matches(QUALIFIED, name)) return errors
+  return [...errors, mismatch(MESSAGES.qualified, QUALIFIED, ...QUALIFIED_EXAMPLES)]
 }
 
 export function labelValue(text: string): string[] {
-  const faults = tooLong(text, 63, 'bytes')
-  if (matches(LABEL_VALUE, text)) return faults
-  return [...faults, mismatch(MESSAGES.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
+  const errors = tooLong(text, 63, 'bytes')
+  if (matches(LABEL_VALUE, text)) return errors
+  return [...errors, mismatch(MESSAGES.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
 }
 
 /** The validator for a name prefix, which may end in a dash. */
@@ -115,8 +115,8 @@ export function asPrefix(validate: Validate): Validate {
 }
 
 function uri(text: string): string[] {
-  const fault = requestUrlFault(text)
-  return fault === undefined ? [] : [fault]
+  const error = requestUrlError(text)
+  return error === undefined ? [] : [error]
 }
 
 const UUID = /^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$/i
@@ -167,8 +167,8 @@ function named(name: string): Optional {
 }
 
 function validate(format: NamedFormat, text: string): CelValue {
-  const faults = format.validate(text)
-  return faults.length === 0 ? NONE : new Optional(faults)
+  const errors = format.validate(text)
+  return errors.length === 0 ? NONE : new Optional(errors)
 }
 
 const format: Guard<NamedFormat> = instance(NamedFormat)

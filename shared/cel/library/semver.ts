@@ -48,8 +48,8 @@ export function parseSemver(text: string): Semver | CelError {
     if (number instanceof CelError) return number
     numbers.push(number)
   }
-  const fault = identifiersFault(prerelease, build)
-  if (fault !== undefined) return new CelError(fault)
+  const error = identifiersError(prerelease, build)
+  if (error !== undefined) return new CelError(error)
   return new Semver(text, numbers, prerelease?.split('.') ?? [])
 }
 
@@ -75,7 +75,7 @@ function fitsUint64(digits: string): boolean {
   return digits.length <= MAX_DIGITS && BigInt(digits) < UINT64
 }
 
-function identifiersFault(prerelease: string | undefined, build: string | undefined) {
+function identifiersError(prerelease: string | undefined, build: string | undefined) {
   if (prerelease !== undefined) {
     if (!IDENTIFIERS.test(prerelease)) return `Invalid prerelease ${JSON.stringify(prerelease)}`
     for (const part of prerelease.split('.')) {

@@ -54,7 +54,7 @@ function failed(text: string, why: string): string {
 /** Parses a request URI: an absolute URI or an absolute path. */
 export function parseUrl(text: string): Url | CelError {
   // The first pass takes `#` for an ordinary character, the second cuts the fragment off.
-  const parts = requestUrlFault(text) ?? urlParts(text)
+  const parts = requestUrlError(text) ?? urlParts(text)
   return typeof parts === 'string'
     ? new CelError(`URL parse error during conversion from string: ${parts}`)
     : new Url(parts)
@@ -73,7 +73,7 @@ export function urlParts(text: string): Parts | string {
 }
 
 /** Go's error message for an invalid request URI; undefined for a valid one. */
-export function requestUrlFault(text: string): string | undefined {
+export function requestUrlError(text: string): string | undefined {
   const parts = text === '' ? 'empty url' : parseParts(text, true)
   return typeof parts === 'string' ? failed(text, parts) : undefined
 }
@@ -132,8 +132,8 @@ function parseHierarchy(parts: Parts, text: string, request: boolean): Parts | s
   const authority = parts.scheme !== '' || (!request && !rest.startsWith('///'))
   if (authority && rest.startsWith('//')) {
     const slash = rest.indexOf('/', 2)
-    const fault = parseAuthority(parts, slash < 0 ? rest.slice(2) : rest.slice(2, slash))
-    if (fault !== undefined) return fault
+    const error = parseAuthority(parts, slash < 0 ? rest.slice(2) : rest.slice(2, slash))
+    if (error !== undefined) return error
     rest = slash < 0 ? '' : rest.slice(slash)
   } else if (parts.scheme !== '') parts.omitHost = true
   const bad = badEscape(rest)
@@ -150,7 +150,7 @@ const USERINFO = /^[A-Za-z0-9._:~!$&'()*+,;=%@-]*$/
 function parseAuthority(parts: Parts, authority: string): string | undefined {
   const at = authority.lastIndexOf('@')
   const host = parseHost(authority.slice(at + 1))
-  if ('fault' in host) return host.fault
+  if ('error' in host) return host.error
   parts.host = host.text
   if (at < 0) return undefined
   const userinfo = authority.slice(0, at)
@@ -161,18 +161,18 @@ function parseAuthority(parts: Parts, authority: string): string | undefined {
   return undefined
 }
 
-function parseHost(host: string): { text: string } | { fault: string } {
+function parseHost(host: string): { text: string } | { error: string } {
   if (host.startsWith('[')) {
     const end = host.lastIndexOf(']')
-    if (end < 0) return { fault: "missing ']' in host" }
+    if (end < 0) return { error: "missing ']' in host" }
     const port = host.slice(end + 1)
-    if (!isPort(port)) return { fault: `invalid port ${JSON.stringify(port)} after host` }
+    if (!isPort(port)) return { error: `invalid port ${JSON.stringify(port)} after host` }
     const address = parseIp(host.slice(1, end).replace(/%25.+$/, ''))
-    return address instanceof CelError ? { fault: 'invalid host' } : unescapeHost(host)
+    return address instanceof CelError ? { error: 'invalid host' } : unescapeHost(host)
   }
   const colon = host.indexOf(':')
   if (colon >= 0 && !isPort(host.slice(colon))) {
-    return { fault: `invalid port ${JSON.stringify(host.slice(colon))} after host` }
+    return { error: `invalid port ${JSON.stringify(host.slice(colon))} after host` }
   }
   return unescapeHost(host)
 }
@@ -182,11 +182,11 @@ function isPort(text: string): boolean {
 }
 
 /** In a host only what is not ASCII may be percent-encoded, and `%25` before a zone. */
-function unescapeHost(host: string): { text: string } | { fault: string } {
+function unescapeHost(host: string): { text: string } | { error: string } {
   const bad = badEscape(host) ?? /%(?!25)[0-7][0-9A-Fa-f]/.exec(host)?.[0]
-  if (bad !== undefined) return { fault: `invalid URL escape ${JSON.stringify(bad)}` }
+  if (bad !== undefined) return { error: `invalid URL escape ${JSON.stringify(bad)}` }
   const odd = /[^A-Za-z0-9._~!$&'()*+,;=:[\]<>"%\u0080-\u{10ffff}-]/u.exec(host)?.[0]
-  if (odd !== undefined) return { fault: `invalid character ${JSON.stringify(odd)} in host name` }
+  if (odd !== undefined) return { error: `invalid character ${JSON.stringify(odd)} in host name` }
   return { text: percentDecode(host) }
 }
 

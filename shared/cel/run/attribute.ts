@@ -236,8 +236,8 @@ function computed(attribute: Attribute, optional: boolean): CompiledQualifier {
     optional,
     get: (frame, value) => {
       const key = step(frame)
-      const fault = key instanceof CelError ? key : invalidKey(key)
-      const found = fault ?? qualify(frame, value, key as CelValue)
+      const error = key instanceof CelError ? key : invalidKey(key)
+      const found = error ?? qualify(frame, value, key as CelValue)
       frame.spend(1)
       return found
     },

@@ -144,13 +144,13 @@ function compared(a: CelValue, b: CelValue, negated: boolean): boolean | CelErro
 /** `a && b` or `a || b`. Short-circuits on the `deciding` value, which also absorbs errors. */
 export function logicalStep(terms: readonly Step[], deciding: boolean): Step {
   return (frame) => {
-    let fault: CelError | undefined
+    let error: CelError | undefined
     for (const term of terms) {
       const value = term(frame)
       if (value === deciding) return deciding
-      if (typeof value !== 'boolean') fault ??= value instanceof CelError ? value : noSuchOverload()
+      if (typeof value !== 'boolean') error ??= value instanceof CelError ? value : noSuchOverload()
     }
-    return fault ?? !deciding
+    return error ?? !deciding
   }
 }
 

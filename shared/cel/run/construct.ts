@@ -36,9 +36,9 @@ export function constValue(value: ConstNode['value']): CelValue {
 export function listStep(elements: readonly Step[], optional: ReadonlySet<number>): Step {
   return (frame) => {
     const out: CelValue[] = []
-    const fault = fillList(frame, elements, optional, out)
+    const error = fillList(frame, elements, optional, out)
     frame.spend(LIST_COST)
-    return fault ?? out
+    return error ?? out
   }
 }
 
@@ -69,9 +69,9 @@ export interface EntryStep {
 export function mapStep(entries: readonly EntryStep[]): Step {
   return (frame) => {
     const out = new CelMap()
-    const fault = fillMap(frame, entries, out)
+    const error = fillMap(frame, entries, out)
     frame.spend(MAP_COST)
-    return fault ?? out
+    return error ?? out
   }
 }
 
@@ -116,18 +116,18 @@ export function messageStep(
 ): Step {
   return (frame) => {
     const out = new Map<string, CelValue>()
-    let fault: CelResult = null
+    let error: CelResult = null
     for (const field of fields) {
-      fault = field.value(frame)
-      if (fault instanceof CelError) break
-      if (!field.optional) out.set(field.name, fault)
-      else if (!(fault instanceof Optional)) {
-        fault = notOptional('field', fault)
+      error = field.value(frame)
+      if (error instanceof CelError) break
+      if (!field.optional) out.set(field.name, error)
+      else if (!(error instanceof Optional)) {
+        error = notOptional('field', error)
         break
-      } else if (fault.value !== undefined) out.set(field.name, fault.value)
+      } else if (error.value !== undefined) out.set(field.name, error.value)
     }
     frame.spend(MESSAGE_COST)
-    return fault instanceof CelError ? fault : messageOf(name, out)
+    return error instanceof CelError ? error : messageOf(name, out)
   }
 }
 

@@ -19,22 +19,22 @@ export function quantifierStep(loop: Loop, predicate: Step, deciding: boolean): 
     const range = loop.range(frame)
     if (range instanceof CelError) return range
     let accu: CelResult = !deciding
-    const fault = iterate(frame, loop, range, () => {
+    const error = iterate(frame, loop, range, () => {
       frame.spendUnits(condition)
       if (accu === deciding) return false
       frame.spend(1)
       const value = predicate(frame)
       if (value === deciding) accu = deciding
-      else if (accu === !deciding && value !== accu) accu = asFault(value)
+      else if (accu === !deciding && value !== accu) accu = asError(value)
       return true
     })
-    if (fault !== undefined) return fault
+    if (error !== undefined) return error
     frame.spend(1)
     return accu
   }
 }
 
-function asFault(value: CelResult): CelError {
+function asError(value: CelResult): CelError {
   return value instanceof CelError ? value : noSuchOverload()
 }
 
@@ -57,13 +57,13 @@ function gather<T extends CelValue>(
   loop: Loop,
   { predicate, initCost, endsAtErrors }: Gathering,
   start: () => T,
-  add: (frame: Frame, accu: T, fault: CelError | undefined) => CelError | undefined,
+  add: (frame: Frame, accu: T, error: CelError | undefined) => CelError | undefined,
 ): Step {
   return (frame) => {
     const range = loop.range(frame)
     if (range instanceof CelError) return range
     const accu = start()
-    let fault: CelError | undefined
+    let error: CelError | undefined
     let unread = initCost > 0
     const read = () => {
       if (unread) frame.spend(initCost)
@@ -74,9 +74,9 @@ function gather<T extends CelValue>(
       const chosen = predicate === undefined || predicate(frame)
       if (chosen === true) {
         read()
-        if (!(fault && endsAtErrors)) fault = add(frame, accu, fault) ?? fault
+        if (!(error && endsAtErrors)) error = add(frame, accu, error) ?? error
       } else if (chosen !== false) {
-        fault = asFault(chosen)
+        error = asError(chosen)
         unread = false
       } else if (unread) {
         frame.spend(initCost)
@@ -86,7 +86,7 @@ function gather<T extends CelValue>(
     })
     if (unusable !== undefined) return unusable
     read()
-    return fault ?? accu
+    return error ?? accu
   }
 }
 
@@ -107,14 +107,14 @@ export function collectStep(
     loop,
     gathering,
     () => [],
-    (frame, accu, fault) => {
+    (frame, accu, error) => {
       const value = element(frame)
       if (value instanceof CelError && gathering.endsAtErrors) return value
       frame.spend(cost.list)
       frame.spend(cost.add)
-      if (value instanceof CelError) return fault ?? value
-      if (fault === undefined) accu.push(value)
-      return fault
+      if (value instanceof CelError) return error ?? value
+      if (error === undefined) accu.push(value)
+      return error
     },
   )
 }
@@ -128,8 +128,8 @@ export function insertStep(loop: Loop, gathering: Gathering, key: Step, value: S
     loop,
     gathering,
     () => new CelMap(),
-    (frame, accu, fault) => {
-      if (fault !== undefined) return fault
+    (frame, accu, error) => {
+      if (error !== undefined) return error
       const k = key(frame)
       if (k instanceof CelError) return k
       const v = value(frame)
@@ -146,11 +146,11 @@ export function insertAllStep(loop: Loop, gathering: Gathering, entries: Step): 
     loop,
     gathering,
     () => new CelMap(),
-    (frame, accu, fault) => {
+    (frame, accu, error) => {
       const added = entries(frame)
       if (added instanceof CelError && gathering.endsAtErrors) return added
       frame.spend(1)
-      if (fault !== undefined) return fault
+      if (error !== undefined) return error
       if (added instanceof CelError) return added
       return isMap(added) ? insertMap(accu, added) : noSuchOverload('cel.@mapInsert')
     },

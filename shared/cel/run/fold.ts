@@ -24,12 +24,12 @@ export function foldStep(loop: Loop, parts: FoldParts): Step {
     if (range instanceof CelError) return range
     const { locals } = frame
     locals[parts.accu] = undefined
-    const fault = iterate(frame, loop, range, () => {
+    const error = iterate(frame, loop, range, () => {
       if (parts.condition(frame) === false) return false
       locals[parts.accu] = parts.step(frame)
       return true
     })
-    return fault ?? parts.result(frame)
+    return error ?? parts.result(frame)
   }
 }
 

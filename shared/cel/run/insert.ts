@@ -15,8 +15,8 @@ export function insertEntry(out: CelMap, key: CelValue, value: CelValue): CelErr
 /** Inserts all entries of a map; an error at the first key that already exists. */
 export function insertMap(out: CelMap, entries: AnyMap): CelError | undefined {
   for (const [key, value] of mapEntries(entries)) {
-    const fault = insertEntry(out, key, value)
-    if (fault !== undefined) return fault
+    const error = insertEntry(out, key, value)
+    if (error !== undefined) return error
   }
   return undefined
 }

@@ -94,9 +94,9 @@ export function singletonStep(
 ): Step {
   return (frame) => {
     const values = args.map((arg) => arg(frame))
-    const fault = values.find((value) => value instanceof CelError)
-    // Without a fault every result is a value.
-    const result = fault ?? dispatched(fn, candidates, values as CelValue[], frame)
+    const error = values.find((value) => value instanceof CelError)
+    // Without an error every result is a value.
+    const result = error ?? dispatched(fn, candidates, values as CelValue[], frame)
     frame.spend(cost(values, result))
     return result
   }

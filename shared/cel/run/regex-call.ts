@@ -20,16 +20,16 @@ export function regexStep(
   const compile = memoised(engine)
   return (frame) => {
     const values: CelResult[] = []
-    let fault: CelError | undefined
+    let error: CelError | undefined
     for (const step of steps) {
       const value = step(frame)
       values.push(value)
       if (!(value instanceof CelError)) continue
-      fault ??= value
-      if (eager && values.length < steps.length) return fault
+      error ??= value
+      if (eager && values.length < steps.length) return error
     }
-    // Without a fault every result is a value.
-    const result = fault ?? call(impl, index, constant ?? compile, values as CelValue[])
+    // Without an error every result is a value.
+    const result = error ?? call(impl, index, constant ?? compile, values as CelValue[])
     frame.spend(cost(values, result))
     return result
   }

@@ -6,7 +6,7 @@ import { LazyMap } from './qualify.ts'
 /** A policy variable: its program, or its compile error. */
 export interface NamedProgram {
   name: string
-  program: Pick<Program, 'evaluateFor'> | { fault: string }
+  program: Pick<Program, 'evaluateFor'> | { error: string }
 }
 
 interface Memo {
@@ -43,8 +43,8 @@ export class Variables extends LazyMap {
   }
 
   #evaluate({ name, program }: NamedProgram, parent: Frame): Memo {
-    if ('fault' in program) {
-      const result = failed(name, 'compile', program.fault)
+    if ('error' in program) {
+      const result = failed(name, 'compile', program.error)
       return this.#keep(name, { result, pending: false })
     }
     const outcome = program.evaluateFor(parent, this.#activation)

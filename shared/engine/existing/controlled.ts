@@ -8,7 +8,7 @@ import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
-import type { EngineRun } from '../isolate.ts'
+import type { EngineRun } from '../instance.ts'
 
 /**
  * Drops the policies that will judge the workload's Pods anyway. Denying a workload that a controller
@@ -65,19 +65,19 @@ function matchPods(workload: RequestView, run: EngineRun): Promise<MatchedPod[]>
 async function matchPod(
   pod: AdmissionRequest | undefined,
   workload: RequestView,
-  { call, isolate, inquiry }: EngineRun,
+  { call, instance, resolver }: EngineRun,
 ): Promise<MatchedPod> {
   if (pod === undefined) return { view: workload, matching: new Map() }
   const view = viewOf(pod, workload)
-  const selected = await isolate.select(pod, call)
-  await learnNamespace(selected, view, inquiry, 'match')
+  const selected = await instance.select(pod, call)
+  await learnNamespace(selected, view, resolver, 'match')
   const matching = selected.filter((each) => {
     if (mayTrustControllers(each.policy) || matchConditions(each, view).status !== 'matched')
       return false
     const names = exceptionsByCreator(each.policy)
       .map(({ name }) => name)
       .filter((name) => call.exceptions?.has(name) ?? true)
-    const exemption = each.exceptions?.about(view, isolate.options.now(), new Set(names))
+    const exemption = each.exceptions?.about(view, instance.options.now(), new Set(names))
     return (exemption?.status ?? 'none') === 'none'
   })
   return { view, matching: new Map(matching.map((each) => [policyKey(each.policy), each])) }

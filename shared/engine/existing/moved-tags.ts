@@ -1,7 +1,7 @@
 import { AdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
 import { withTimeout } from '../../timeout.ts'
-import type { EngineRun } from '../isolate.ts'
+import type { EngineRun } from '../instance.ts'
 import type { KeptDigest } from './unchanged.ts'
 
 /**
@@ -16,12 +16,12 @@ const TAG_CHECK_TIMEOUT_MS = 1000
  */
 export async function warnOfMovedTags(
   kept: readonly KeptDigest[],
-  { call, inquiry }: EngineRun,
+  { call, resolver }: EngineRun,
 ): Promise<string[]> {
   const distinct = new Map(kept.map((each) => [each.stored, each]))
   const warnings = new Map<string, string>()
   const check = async ({ image, stored, policy }: KeptDigest, signal: AbortSignal) => {
-    const lookUp = (reference: string) => inquiry.resolveOnce(reference, policy, signal)
+    const lookUp = (reference: string) => resolver.resolveOnce(reference, policy, signal)
     const current = await lookUp(image).catch(ignoreNotFound)
     if (current === pinnedDigest(stored)) return
     const remedy = current ? `to update, append @${current} to the image` : 'set another image'

@@ -5,16 +5,16 @@ import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { mayBringUnlisted } from '../../policy/update/unlisted-images.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
-import type { Inquiry } from '../host-calls/inquiry.ts'
-import type { CallLedger } from '../host-calls/ledger.ts'
+import type { CallCache } from '../host-calls/call-cache.ts'
+import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
 
 /**
- * The ledger is the request's own, so that the old and the new object are judged by the same facts.
+ * The call cache is the request's own, so that the old and the new object are judged by the same facts.
  */
 export interface PreexistingOptions {
-  ledger: CallLedger
-  inquiry: Inquiry
+  callCache: CallCache
+  resolver: Resolver
   now: () => number
   enabled: ReadonlySet<string> | undefined
 }
@@ -51,12 +51,12 @@ function failedBefore(
   old: Finding,
   found: Finding,
   view: RequestView,
-  { inquiry: { isInDoubt }, ledger }: PreexistingOptions,
+  { resolver: { isInDoubt }, callCache }: PreexistingOptions,
 ): boolean {
   // A failure that names an image means missing evidence. That is a known breach only if
   // verification was attempted and conclusive.
   const isSure =
-    old.image === undefined || (ledger.evidence(old.image) === 'attempted' && !isInDoubt)
+    old.image === undefined || (callCache.evidence(old.image) === 'attempted' && !isInDoubt)
   if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInDoubt) return true
@@ -68,7 +68,7 @@ function failedBefore(
 async function judgeBefore(
   policies: readonly PreparedPolicy[],
   unchanged: RequestView,
-  { ledger, inquiry, now, enabled }: PreexistingOptions,
+  { callCache, resolver, now, enabled }: PreexistingOptions,
 ): Promise<Map<PreparedPolicy, Finding>> {
   const created = viewOf({ ...unchanged.request, operation: 'CREATE', oldObject: null }, unchanged)
   const applied = policies
@@ -79,10 +79,10 @@ async function judgeBefore(
   const evaluated = await evaluateAll(
     applied.flatMap((each) => each.policies),
     unchanged,
-    { ledger, inquiry, exemptions: new Map(applied.flatMap((each) => [...each.exemptions])) },
+    { callCache, resolver, exemptions: new Map(applied.flatMap((each) => [...each.exemptions])) },
   )
   const settled = applied.flatMap((each) => each.findings)
-  const found = requireEvidence([...settled, ...evaluated], unchanged, ledger)
+  const found = requireEvidence([...settled, ...evaluated], unchanged, callCache)
   return new Map(found.map((finding) => [finding.prepared, finding]))
 }
 

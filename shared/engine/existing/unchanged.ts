@@ -7,7 +7,7 @@ import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
-import type { EngineRun } from '../isolate.ts'
+import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
 
 /** A tag of an update that gets the old object's digest back. */
@@ -71,17 +71,17 @@ function mayUnpin(request: AdmissionRequest): boolean {
 async function isExemptTag(
   image: string,
   claims: readonly Claim[],
-  { call, isolate, inquiry }: EngineRun,
+  { call, instance, resolver }: EngineRun,
 ): Promise<boolean> {
   const exemptions = claims.map(({ prepared, view }) => {
-    const exemption = prepared.exceptions?.about(view, isolate.options.now(), call.exceptions)
+    const exemption = prepared.exceptions?.about(view, instance.options.now(), call.exceptions)
     if (exemption?.status === 'partial' && exemption.exemptsTag(image)) return 'image'
     return exemption?.status === 'skipped' ? 'policy' : undefined
   })
   if (!exemptions.includes('image')) return false
   for (const [index, { prepared, view }] of claims.entries()) {
     if (exemptions[index] !== undefined) continue
-    await learnNamespace([prepared], view, inquiry, 'match')
+    await learnNamespace([prepared], view, resolver, 'match')
     if (matchConditions(prepared, view).status !== 'unmatched') return false
   }
   return true
@@ -99,7 +99,7 @@ export async function addsNoImage(view: RequestView, run: EngineRun): Promise<bo
  */
 export async function ofAllWebhooks(
   request: AdmissionRequest,
-  { call, isolate: { select } }: EngineRun,
+  { call, instance: { select } }: EngineRun,
 ): Promise<PreparedPolicy[]> {
   return [
     ...(await select(request, { ...call, scope: 'ivpol', policies: [] })),

@@ -4,7 +4,7 @@ import { parseReference } from '../../image/reference.ts'
 import type { JsonValue } from '../../json.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { SilentTarget } from '../../registry/silence.ts'
+import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
 import type { RegistrySession, ResolvedImage } from '../../registry/types.ts'
 import type {
   Attestation,
@@ -13,21 +13,21 @@ import type {
   Verification,
   Verifier,
 } from '../../signature/types.ts'
-import type { CallLedger } from './ledger.ts'
+import type { CallCache } from './call-cache.ts'
 import { readPayload } from './payload.ts'
 import type { TaggedImage } from './rare-calls.ts'
 import type { Asked, Settled } from './settled.ts'
-import type { InquiryOptions, Live, Question } from './types.ts'
+import type { Live, Question, ResolverOptions } from './types.ts'
 
 /**
- * Answers the ledger's questions from registries, key services and the cluster. All questions run
+ * Answers the call cache's questions from registries, key services and the cluster. All questions run
  * concurrently over one registry session, which limits its own connections. A question that cannot
  * be answered is settled as inconclusive.
  */
 export class Answers {
-  readonly #options: InquiryOptions
+  readonly #options: ResolverOptions
   /** What the seal names as unresponsive. A function, because the seal is opened later. */
-  readonly #silent: () => readonly SilentTarget[]
+  readonly #silent: () => readonly UnresponsiveTarget[]
   #session: RegistrySession | undefined
   #sessionWithoutRetries: RegistrySession | undefined
   #verifier: Verifier | undefined
@@ -38,13 +38,13 @@ export class Answers {
   #isInDoubt = false
   #context: ContextSession | undefined
 
-  constructor(options: InquiryOptions, silent: () => readonly SilentTarget[]) {
+  constructor(options: ResolverOptions, silent: () => readonly UnresponsiveTarget[]) {
     this.#options = options
     this.#silent = silent
   }
 
   /** Repositories and registries that did not answer this request. */
-  get silent(): readonly SilentTarget[] {
+  get silent(): readonly UnresponsiveTarget[] {
     return [...(this.#session?.context.silence?.targets ?? this.#silent())]
   }
 
@@ -90,26 +90,32 @@ export class Answers {
     return this.#isInDoubt
   }
 
-  async settle(questions: readonly Question[], ledger: CallLedger): Promise<void> {
+  async settle(questions: readonly Question[], callCache: CallCache): Promise<void> {
     await Promise.all(
       questions.map(async (question) => {
         switch (question.kind) {
           case 'data':
-            return ledger.rare?.settleData(question, this.#noted(await this.#data(question)))
+            return callCache.rare?.settleData(question, this.#noted(await this.#data(question)))
           case 'payload':
-            return ledger.rare?.settlePayload(question, this.#noted(await this.#payload(question)))
+            return callCache.rare?.settlePayload(
+              question,
+              this.#noted(await this.#payload(question)),
+            )
           case 'context':
-            return ledger.rare?.settleContext(question, this.#noted(await this.#answer(question)))
+            return callCache.rare?.settleContext(
+              question,
+              this.#noted(await this.#answer(question)),
+            )
           case 'tag':
-            return ledger.rare?.settleTag(question, this.#noted(await this.#tag(question)))
+            return callCache.rare?.settleTag(question, this.#noted(await this.#tag(question)))
           case 'inputs': {
             const { hashOfTexts } = await import('./resolve-attestor.ts')
-            return ledger.settleInputs(question.texts, await hashOfTexts(question.texts))
+            return callCache.settleInputs(question.texts, await hashOfTexts(question.texts))
           }
           default: {
             const settled = await this.#verify(question)
             if (settled.status === 'inconclusive') this.#noted(settled.error)
-            return ledger.settle(question, settled)
+            return callCache.settle(question, settled)
           }
         }
       }),

@@ -36,7 +36,7 @@ export function isUncovered(found: AnswerState): boolean {
 }
 
 /**
- * The error for the first attestor whose computed key or certificate is invalid. That is a fault of
+ * The error for the first attestor whose computed key or certificate is invalid. That is an error of
  * the policy, not a missing signature.
  */
 export function unusableOf(

@@ -19,7 +19,7 @@ export function unread(
   return { image, attestor, error, ...(attestation === undefined ? {} : { attestation }) }
 }
 
-/** Inconclusive checks for a message: the first few, each once, with their faults. */
+/** Inconclusive checks for a message: the first few, each once, with their errors. */
 export function describeInconclusive(unknown: readonly Inconclusive[]): string {
   const lines = new Set(
     unknown.map(({ image, attestor, attestation, error }) => {

@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../../admission/types.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { matchesNamespace } from '../../policy/selector.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { Resolver } from './resolver.ts'
 
 /**
  * Reads the request's namespace from the cluster if a policy needs it at this stage. Never throws:
@@ -11,13 +11,13 @@ import type { Inquiry } from './inquiry.ts'
 export async function learnNamespace(
   policies: readonly PreparedPolicy[],
   view: RequestView,
-  inquiry: Inquiry,
+  resolver: Resolver,
   when: 'match' | 'evaluation',
 ): Promise<void> {
   const { request, namespace } = view
   if (namespace.state.status !== 'unasked') return
   if (!policies.some((prepared) => needs(prepared, request, when))) return
-  namespace.state = await inquiry.namespace(request.namespace ?? '')
+  namespace.state = await resolver.namespace(request.namespace ?? '')
 }
 
 function needs(

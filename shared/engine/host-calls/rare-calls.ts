@@ -27,8 +27,8 @@ type ContextQuestion = Question & { kind: 'context' }
 /** An image whose tag has to be resolved, and the policy whose logins are used. */
 export type TaggedImage = Pick<Question & { kind: 'tag' }, 'policy' | 'image'>
 
-/** The part of `CallLedger` that `RareCalls` uses. */
-export interface LedgerCore {
+/** The part of `CallCache` that `RareCalls` uses. */
+export interface CallCacheCore {
   facts: FactSet
   isSealed: (image: string) => boolean
   countFor(
@@ -43,16 +43,16 @@ export interface LedgerCore {
 
 /**
  * The host calls that few policies make: attestations and their payloads, image data, exceptions by
- * tag, and context such as cluster resources and HTTP. Kept out of the ledger so that a cold start
+ * tag, and context such as cluster resources and HTTP. Kept out of the call cache so that a cold start
  * does not load them.
  */
 export class RareCalls {
-  readonly #core: LedgerCore
+  readonly #core: CallCacheCore
   readonly #payloads = new Map<string, JsonValue | AdmissionError>()
   readonly #data = new Map<string, JsonValue | AdmissionError>()
   readonly #tags = new Map<string, boolean | AdmissionError>()
 
-  constructor(core: LedgerCore) {
+  constructor(core: CallCacheCore) {
     this.#core = core
   }
 

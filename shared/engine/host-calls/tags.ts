@@ -10,11 +10,11 @@ import type { TaggedImage } from './rare-calls.ts'
  */
 export async function isTagOf(
   { image, policy }: TaggedImage,
-  inquiry: { resolve(image: string, policy: CompiledPolicy): Promise<ResolvedImage> },
+  resolver: { resolve(image: string, policy: CompiledPolicy): Promise<ResolvedImage> },
 ): Promise<boolean | AdmissionError> {
   try {
     const tagged = image.slice(0, image.indexOf('@'))
-    const { descriptor } = await inquiry.resolve(tagged, policy)
+    const { descriptor } = await resolver.resolve(tagged, policy)
     return descriptor.digest === pinnedDigest(image)
   } catch (thrown) {
     return toAdmissionError(thrown, `resolving the tag of ${image}`)

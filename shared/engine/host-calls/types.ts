@@ -14,7 +14,7 @@ export interface Live {
   verifier: Verifier
 }
 
-export interface InquiryOptions {
+export interface ResolverOptions {
   cluster: string
   signal: AbortSignal
   timeMs: number | undefined

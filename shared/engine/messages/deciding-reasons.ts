@@ -5,12 +5,12 @@ import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { Exemptions, Finding, Reason } from '../evaluation.ts'
-import { type CallLedger, newPass } from '../host-calls/ledger.ts'
+import { type CallCache, newPass } from '../host-calls/call-cache.ts'
 
 /** What the findings were evaluated on. */
 export interface Evaluated {
   view: RequestView
-  ledger: CallLedger
+  callCache: CallCache
   exemptions: Exemptions
 }
 
@@ -20,7 +20,7 @@ type Evidence = Pick<Reason, 'image' | 'attestation'>
 /**
  * Keeps only the reasons that have a part in each failure. During a key rotation every good image
  * lacks one key's signature, and that explains nothing. Only the policy knows what is enough, so it
- * is evaluated again for each image alone, from the answers that the ledger has. No status changes.
+ * is evaluated again for each image alone, from the answers that the call cache has. No status changes.
  */
 export function withDecidingReasons(findings: readonly Finding[], evaluated: Evaluated): Finding[] {
   return findings.map((finding) =>
@@ -63,12 +63,12 @@ function decidingReasons(finding: Finding, evaluated: Evaluated): readonly Reaso
  * Gives the policy's result if `images` had only this image, and every attestor had verified the
  * evidence that `isAssumed` picks. That also covers policies that read their images from the object.
  */
-function retrial({ prepared }: Finding, image: string, { view, ledger, exemptions }: Evaluated) {
+function retrial({ prepared }: Finding, image: string, { view, callCache, exemptions }: Evaluated) {
   const alone = onlyImage(image, exemptions.get(prepared))
   return (isAssumed: (evidence: Evidence) => boolean): string => {
     const pass = newPass('low')
     const host: Host = (call) => {
-      const answer = ledger.peek(prepared.policy, call, pass)
+      const answer = callCache.peek(prepared.policy, call, pass)
       const attestors = call.args.at(-1)
       const isLifted =
         COUNTS.has(call.name) && Array.isArray(attestors) && isAssumed(evidenceOf(call))

@@ -1,11 +1,11 @@
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { publicFault, toAdmissionError } from '../../errors.ts'
+import { toAdmissionError, toPublicError } from '../../errors.ts'
 import { annotationOf, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
 import type { Finding } from '../evaluation.ts'
-import type { EngineOptions, EngineRun } from '../isolate.ts'
+import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
 import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
 import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
@@ -58,7 +58,7 @@ export async function explain(
   known: Circumstances,
 ): Promise<Finding[]> {
   const { request } = known
-  const { options } = known.isolate
+  const { options } = known.instance
   const seal = await withRecords(known.seal, request)
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
@@ -97,7 +97,7 @@ function needsMutateResult({ status, isUnpinned, isMissing, learned = [] }: Find
 async function whyUnsealed({
   request,
   seal: { use },
-  isolate: { options },
+  instance: { options },
   call,
 }: Circumstances): Promise<string | undefined> {
   if (use.startsWith('unavailable')) return `the key service is ${use}`
@@ -106,14 +106,14 @@ async function whyUnsealed({
     await options.keyRing?.current(options.now(), call.signal)
     return NO_SEALING_KEY
   } catch (thrown) {
-    return `${NO_SEALING_KEY}: ${publicFault(toAdmissionError(thrown, 'sealing')).message}`
+    return `${NO_SEALING_KEY}: ${toPublicError(toAdmissionError(thrown, 'sealing')).message}`
   }
 }
 
 /** Where the mutate phase could not record its reason, as with `kubectl debug` or without a sealing key, the registry is asked once more. */
 async function whyUnpinned(
   finding: Finding,
-  { request, seal, inquiry }: Circumstances,
+  { request, seal, resolver }: Circumstances,
 ): Promise<Finding> {
   const {
     image,
@@ -132,7 +132,7 @@ async function whyUnpinned(
     annotationOf(request.object, OUTCOMES_ANNOTATION) !== undefined
   if (!isUnsealed && !request.subResource) return finding
   try {
-    await inquiry.resolve(image, policy)
+    await resolver.resolve(image, policy)
     return finding
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'resolving')

@@ -7,7 +7,7 @@ import { apiHost, parseReference } from '../../image/reference.ts'
 export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase could not seal'
 
 /**
- * The message prefix that names the service which is down; empty for any other fault. It comes
+ * The message prefix that names the service which is down; empty for any other error. It comes
  * first because controller events and narrow terminals cut messages short.
  */
 export function outage({ code, message }: AdmissionError, image: string): string {

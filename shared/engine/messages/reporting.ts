@@ -4,7 +4,7 @@ import { type FailedImage, type PolicyResult, truncate } from '../../policy/deni
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { SealUse } from '../../seal/incoming.ts'
 import type { Finding } from '../evaluation.ts'
-import type { Inquiry } from '../host-calls/inquiry.ts'
+import type { Resolver } from '../host-calls/resolver.ts'
 import type { PinningFailure } from '../pinning.ts'
 
 /** Reasons given as warnings on one denial: enough to act on, few enough to read. */
@@ -115,7 +115,7 @@ export function withoutDigests(reason: string): string {
 /** The engine's part of a decision's log line, truncated, with counts of what was omitted. */
 export function toRecord(
   findings: readonly Finding[],
-  { inquiry, seal }: { inquiry: Inquiry; seal: SealUse },
+  { resolver, seal }: { resolver: Resolver; seal: SealUse },
 ): Record<string, unknown> {
   const images = new Set<string>()
   for (const finding of findings) for (const image of finding.images) images.add(image)
@@ -138,7 +138,7 @@ export function toRecord(
     ...omitted('imagesOmitted', images.size),
     ...omitted('reasonsOmitted', reasons.length),
     seal,
-    calls: inquiry.calls,
+    calls: resolver.calls,
   }
 }
 

@@ -4,7 +4,7 @@ import { Dependencies } from '../analysis/dependencies.ts'
 import { type CosignSpec, isGiven } from '../document/attestors.ts'
 import { expressionsOf } from '../document/expressions.ts'
 import type { PolicySpec } from '../document/schema.ts'
-import { addNote, type Faults, formatPath, type Path } from '../document/shape.ts'
+import { addNote, type Diagnostics, formatPath, type Path } from '../document/shape.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /**
@@ -15,7 +15,7 @@ export function addAttestorNotes(
   spec: PolicySpec,
   path: Path,
   compiled: ReadonlyMap<string, CheckedExpression>,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   for (const [index, attestor] of spec.attestors.entries()) {
     if (!('cosign' in attestor)) continue
@@ -31,7 +31,7 @@ export function addExpiryNotes(
   { attestors }: CompiledPolicy,
   now: number,
   path: Path,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   for (const [index, attestor] of attestors.entries()) {
     const note = attestor.kind === 'unresolved' ? undefined : expiryNote(attestor, now)
@@ -48,7 +48,7 @@ function addRequesterControlNotes(
   spec: PolicySpec,
   path: Path,
   compiled: ReadonlyMap<string, CheckedExpression>,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   const dependencies = new Dependencies(REQUESTER_CONTROLLED)
   for (const { role, name, path: where } of expressionsOf(spec, path)) {

@@ -12,9 +12,9 @@ import type { AttestorFields, NotaryFields } from '../document/attestors.ts'
 import { checkSecrets } from '../document/credentials.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { PolicySpec } from '../document/schema.ts'
-import { type Faults, formatPath, type Path } from '../document/shape.ts'
+import { type Diagnostics, formatPath, type Path } from '../document/shape.ts'
 import { type AttestorExpression, draftOf, type PolicyAttestor } from '../types.ts'
-import { type CosignDraft, checkedCosign, cosignDraft, FieldFault } from './cosign.ts'
+import { type CosignDraft, checkedCosign, cosignDraft, FieldDiagnostic } from './cosign.ts'
 
 /** Part of every policy hash. Increment it when the meaning of an unchanged document changes. */
 const POLICY_HASH_VERSION = 1
@@ -37,18 +37,18 @@ export async function attestorsOf(
   path: Path,
   context: AttestorContext,
   options: LoadOptions,
-  faults: Faults,
+  errors: Diagnostics,
 ): Promise<PolicyAttestor[]> {
   const attestors: PolicyAttestor[] = []
   for (const [index, fields] of spec.attestors.entries()) {
     const where = [...path, 'attestors', index]
-    checkPullSecrets(fields, where, options, faults)
+    checkPullSecrets(fields, where, options, errors)
     try {
       attestors.push(await attestorOf(fields, where, context, options))
     } catch (error) {
       if (!(error instanceof AdmissionError)) throw error
       const code = error.code === 'POLICY_UNSUPPORTED' ? error.code : 'POLICY_INVALID'
-      faults.add([...where, ...faultyField(fields, error)], error.message, code)
+      errors.add([...where, ...failingField(fields, error)], error.message, code)
     }
   }
   return attestors
@@ -78,12 +78,12 @@ function checkPullSecrets(
   fields: AttestorFields,
   path: Path,
   { registries }: LoadOptions,
-  faults: Faults,
+  errors: Diagnostics,
 ): void {
   const secrets = 'cosign' in fields ? (fields.cosign.source?.PullSecrets ?? []) : []
   if (registries === undefined) return
   const names = secrets.map(({ name }) => name)
-  checkSecrets(names, [...path, 'cosign', 'source', 'PullSecrets'], registries, faults)
+  checkSecrets(names, [...path, 'cosign', 'source', 'PullSecrets'], registries, errors)
 }
 
 async function attestorOf(
@@ -168,7 +168,7 @@ function resolveKey(reference: string, { kmsRegion, kmsEndpoints, kmsVault }: Lo
 }
 
 /** The path, within the attestor, of the field that an error is about. */
-function faultyField(fields: AttestorFields, error: AdmissionError): Path {
-  if (error instanceof FieldFault) return error.path
+function failingField(fields: AttestorFields, error: AdmissionError): Path {
+  if (error instanceof FieldDiagnostic) return error.path
   return 'notary' in fields ? ['notary'] : ['cosign', 'key', 'kms']
 }

@@ -135,7 +135,7 @@ function rulesFor(targets: readonly AutogenTarget[], operations: unknown): unkno
 
 /**
  * Rewrites an expression to read a controller's Pod template. An unparsable expression is returned
- * unchanged, as its fault has already been reported.
+ * unchanged, as its error has already been reported.
  */
 export function rewriteForPods(source: string, config: AutogenConfig, macros: MacroTable): string {
   const template = TEMPLATES[config]

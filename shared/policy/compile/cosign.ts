@@ -26,7 +26,7 @@ export interface TrustSources {
 }
 
 /** An error attributed to one field of an attestor. */
-export class FieldFault extends AdmissionError {
+export class FieldDiagnostic extends AdmissionError {
   /** Relative to the attestor's entry. */
   readonly path: Path
 
@@ -143,7 +143,7 @@ function sourceOf({ source = {} }: CosignSpec): SignatureSource | undefined {
   // A prefix that yields an invalid tag would make every image look unsigned.
   if (tagPrefix !== undefined && !TAG_PREFIX.test(tagPrefix)) {
     const reason = `${JSON.stringify(tagPrefix)} cannot begin a tag of a digest`
-    throw new FieldFault(['cosign', 'source', 'tagPrefix'], invalid(reason))
+    throw new FieldDiagnostic(['cosign', 'source', 'tagPrefix'], invalid(reason))
   }
   const found = {
     ...(repository === undefined ? {} : { repository }),
@@ -204,7 +204,7 @@ async function rootOf(cosign: CosignSpec, sources: TrustSources): Promise<string
       : ''
   const message = `no trusted root${of} is known, and ${missing.join(', ') || 'tuf'} needs one: run countersign trust, set trustedRoot.value${without}`
   const path = mirror === undefined ? [] : ['tuf', 'mirror']
-  throw new FieldFault(['cosign', ...path], new AdmissionError('CONFIG_INVALID', message))
+  throw new FieldDiagnostic(['cosign', ...path], new AdmissionError('CONFIG_INVALID', message))
 }
 
 /** The trust material that the attestor needs from a trusted root. */
@@ -269,8 +269,8 @@ async function at<T>(path: Path, run: () => T | Promise<T>): Promise<T> {
   try {
     return await run()
   } catch (thrown) {
-    if (thrown instanceof FieldFault || !(thrown instanceof AdmissionError)) throw thrown
-    throw new FieldFault(['cosign', ...(namedField(thrown.message) ?? path)], thrown)
+    if (thrown instanceof FieldDiagnostic || !(thrown instanceof AdmissionError)) throw thrown
+    throw new FieldDiagnostic(['cosign', ...(namedField(thrown.message) ?? path)], thrown)
   }
 }
 

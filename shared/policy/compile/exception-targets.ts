@@ -1,6 +1,6 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { isPolicyKind } from '../document/kinds.ts'
-import type { Faults, Path } from '../document/shape.ts'
+import type { Diagnostics, Path } from '../document/shape.ts'
 import { addNote } from '../document/shape.ts'
 import type { CompiledPolicy, ExceptionOptions, PolicyKind } from '../types.ts'
 import type { LoadedException, PolicyRef } from './exceptions.ts'
@@ -58,7 +58,7 @@ export function addTargetNotes(
   policies: readonly NamedPolicy[],
   options: ExceptionOptions,
   path: Path,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   for (const [index, ref] of refs.entries()) {
     if (policies.some((policy) => reaches(ref, namespace, policy, options))) continue

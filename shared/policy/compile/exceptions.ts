@@ -3,7 +3,7 @@ import { type ExceptionSpec, exceptionDocument } from '../document/exception.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { JSON_MODE } from '../document/schema.ts'
-import { addNote, type Faults, formatPath, own, type Path } from '../document/shape.ts'
+import { addNote, type Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
 import { isExpired } from '../exemption.ts'
 import type { CompiledException } from '../types.ts'
 import { compileExpressions } from './expressions.ts'
@@ -31,16 +31,16 @@ export async function loadException(
   { value, path }: SourceObject,
   source: string,
   options: LoadOptions,
-  { faults, notes }: { faults: Faults; notes: Faults },
+  { errors, notes }: { errors: Diagnostics; notes: Diagnostics },
 ): Promise<LoadedException | undefined> {
-  const read = exceptionDocument(options.defaultNamespace)(value, path, faults)
+  const read = exceptionDocument(options.defaultNamespace)(value, path, errors)
   const specPath = [...path, 'spec']
   const written = own(value, 'spec')
-  const compiled = await compileExpressions(written, specPath, faults)
+  const compiled = await compileExpressions(written, specPath, errors)
   if (read?.spec.evaluationMode === 'JSON' && options.jsonMode !== true) {
-    faults.add([...specPath, 'evaluationMode'], JSON_MODE, 'POLICY_UNSUPPORTED')
+    errors.add([...specPath, 'evaluationMode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
-  if (read === undefined || faults.count > 0) return undefined
+  if (read === undefined || errors.count > 0) return undefined
   const { spec } = read
   const { name, namespace } = read.metadata
   if (options.now !== undefined && isExpired(spec, options.now)) {
@@ -69,7 +69,7 @@ export async function loadException(
   return { exception, namespace, refs: spec.policyRefs, content }
 }
 
-function addScopeNote(spec: ExceptionSpec, path: Path, notes: Faults): void {
+function addScopeNote(spec: ExceptionSpec, path: Path, notes: Diagnostics): void {
   const { matchConditions: conditions, images, allowedValues } = spec
   if (conditions.length + images.length + allowedValues.length > 0) return
   const message =

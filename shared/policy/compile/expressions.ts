@@ -13,9 +13,9 @@ import {
   expressionsOf,
   type SourceExpression,
 } from '../document/expressions.ts'
-import { type Faults, formatPath, own, type Path } from '../document/shape.ts'
+import { type Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
 import { NAMESPACE_NEED, planOptions, runtimeFor } from '../prepare.ts'
-import type { PolicyFault } from '../types.ts'
+import type { PolicyError } from '../types.ts'
 import {
   fileEnvironment,
   filePolicyEnvironment,
@@ -40,14 +40,14 @@ const ALLOWED_TYPES: Readonly<Record<ExpressionRole, readonly TypeName[] | undef
 }
 
 /**
- * Compiles every expression of a spec in Kyverno's order, adds all errors to `faults`, and returns
+ * Compiles every expression of a spec in Kyverno's order, adds all errors to `errors`, and returns
  * the checked expressions by path. A variable has the type of its expression and sees earlier
  * variables. An invalid one is typed `dyn`, so that its error is reported only once.
  */
 export async function compileExpressions(
   spec: unknown,
   path: Path,
-  faults: Faults,
+  errors: Diagnostics,
   options: ExpressionOptions = {},
 ): Promise<Map<string, CheckedExpression>> {
   const checked = new Map<string, CheckedExpression>()
@@ -60,24 +60,24 @@ export async function compileExpressions(
   for (const expression of expressions) {
     const environment = environments.for(expression.role)
     const isRejected =
-      order.addFaults(expression, faults) ||
-      addForbidden(expression, options.forbidden ?? NOTHING, faults)
-    const found = isRejected ? undefined : await compileOne(expression, environment, faults)
+      order.addErrors(expression, errors) ||
+      addForbidden(expression, options.forbidden ?? NOTHING, errors)
+    const found = isRejected ? undefined : await compileOne(expression, environment, errors)
     if (expression.name !== undefined) environments.add(expression.name, found?.type ?? 'dyn')
     if (found === undefined) continue
     if (expression.name !== undefined) dependencies.variable(expression.name, found.ast)
     if (expression.role === 'attestor' && dependencies.of(found.ast).size > 0) {
-      faults.add(expression.path, CIRCULAR, 'POLICY_UNSUPPORTED')
+      errors.add(expression.path, CIRCULAR, 'POLICY_UNSUPPORTED')
     }
     const undeclared = [
       ...undeclaredIn(found.ast, 'attestor', attestors),
       ...undeclaredIn(found.ast, 'attestation', attestations),
     ]
-    for (const fault of undeclared) {
-      faults.report({ code: 'CEL_CHECK', path: expression.path, ...fault })
+    for (const error of undeclared) {
+      errors.report({ code: 'CEL_CHECK', path: expression.path, ...error })
     }
-    for (const fault of refusedIn(found.ast)) {
-      faults.report({ code: 'POLICY_UNSUPPORTED', path: expression.path, ...fault })
+    for (const error of refusedIn(found.ast)) {
+      errors.report({ code: 'POLICY_UNSUPPORTED', path: expression.path, ...error })
     }
     checked.set(formatPath(expression.path), found)
   }
@@ -102,22 +102,22 @@ export interface ExpressionOptions {
 
 const NOTHING: ReadonlyMap<string, string> = new Map()
 
-/** Adds a fault for each use of a forbidden variable, and says whether there was any. */
+/** Adds an error for each use of a forbidden variable, and says whether there was any. */
 function addForbidden(
   { path, source }: SourceExpression,
   forbidden: ReadonlyMap<string, string>,
-  faults: Faults,
+  errors: Diagnostics,
 ): boolean {
   if (forbidden.size === 0) return false
   const parsed = parse(source, requestEnvironment().macros)
   if (!parsed.ok) return false
-  const before = faults.count
+  const before = errors.count
   for (const [name, message] of forbidden) {
     for (const { pos } of chainsOf(parsed.ast, name)) {
-      faults.report({ code: 'POLICY_INVALID', path, message, offset: pos[0] })
+      errors.report({ code: 'POLICY_INVALID', path, message, offset: pos[0] })
     }
   }
-  return faults.count > before
+  return errors.count > before
 }
 
 /** The environments of one policy. The policy environment grows with each compiled variable. */
@@ -149,7 +149,7 @@ class Environments {
 async function compileOne(
   { path, role, source }: SourceExpression,
   environment: Environment,
-  faults: Faults,
+  errors: Diagnostics,
 ): Promise<CheckedExpression | undefined> {
   const allowedTypes = ALLOWED_TYPES[role]
   const result = compile(source, environment, allowedTypes === undefined ? {} : { allowedTypes })
@@ -157,14 +157,14 @@ async function compileOne(
     // Issues that mention the error type are consequences of another issue.
     const primary = result.issues.filter(({ message }) => !message.includes('!error!'))
     for (const issue of primary.length > 0 ? primary : result.issues) {
-      addIssue(issue, path, source, faults)
+      addIssue(issue, path, source, errors)
     }
     return undefined
   }
   const { checked } = result
   const planned = planWith(checked, planOptions(await runtimeFor([checked])))
   if (planned.ok) return withNamespaceNeed(checked)
-  return faults.add(path, planned.message, 'CEL_PROGRAM')
+  return errors.add(path, planned.message, 'CEL_PROGRAM')
 }
 
 /** Marks an expression that reads `namespaceObject`, so that the Namespace is fetched first. */
@@ -189,19 +189,19 @@ function refusedIn(ast: Node): { message: string; offset: number }[] {
   return found
 }
 
-const CODES: Readonly<Record<Issue['phase'], PolicyFault['code']>> = {
+const CODES: Readonly<Record<Issue['phase'], PolicyError['code']>> = {
   parse: 'CEL_PARSE',
   check: 'CEL_CHECK',
   program: 'CEL_PROGRAM',
 }
 
-function addIssue(issue: Issue, path: Path, source: string, faults: Faults): void {
+function addIssue(issue: Issue, path: Path, source: string, errors: Diagnostics): void {
   const { name, of } = nameAt(source, issue.offset)
   const isUndeclared = issue.message.startsWith('undeclared reference')
   const reason = isUndeclared ? UNSUPPORTED_NAMES.get(name) : undefined
-  // `resource.get(…)`: the fault is `resource`, which has its own issue.
+  // `resource.get(…)`: the error is `resource`, which has its own issue.
   if (isUndeclared && of !== undefined && UNSUPPORTED_NAMES.has(of)) return
-  faults.report({
+  errors.report({
     code: reason === undefined ? CODES[issue.phase] : 'POLICY_UNSUPPORTED',
     path,
     message:

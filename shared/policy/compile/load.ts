@@ -2,7 +2,7 @@ import { kindOf } from '../document/kinds.ts'
 import { nameOf } from '../document/metadata.ts'
 import type { LoadOptions, PolicyFile } from '../document/options.ts'
 import {
-  type FileFault,
+  type FileError,
   objectsOf,
   placeOf,
   readDocuments,
@@ -10,13 +10,19 @@ import {
   type SourceDocument,
   type SourceObject,
 } from '../document/read.ts'
-import { addNote, type DocumentFault, Faults, formatPath, type Path } from '../document/shape.ts'
+import {
+  addNote,
+  Diagnostics,
+  type DocumentError,
+  formatPath,
+  type Path,
+} from '../document/shape.ts'
 import {
   type CompiledPolicy,
   compareTexts,
   type ExceptionOptions,
   type LoadedPolicies,
-  type PolicyFault,
+  type PolicyError,
   type PolicyKind,
   policyKey,
 } from '../types.ts'
@@ -30,9 +36,9 @@ import { type LoadedException, loadException } from './exceptions.ts'
 import { compilePolicy } from './policy.ts'
 
 /**
- * Compiles the policies in a set of files, attaches their exceptions, and reports every fault and
+ * Compiles the policies in a set of files, attaches their exceptions, and reports every error and
  * warning with its position. Invalid policies are omitted; the caller decides whether to deploy the
- * rest. Unsupported features are `POLICY_UNSUPPORTED` faults and are never ignored. File contents
+ * rest. Unsupported features are `POLICY_UNSUPPORTED` errors and are never ignored. File contents
  * never cause a throw.
  */
 export async function loadPolicies(
@@ -55,11 +61,11 @@ class Loader {
   readonly #options: LoadOptions
   readonly #policies: CompiledPolicy[] = []
   readonly #exceptions: FoundException[] = []
-  readonly #faults: PolicyFault[] = []
-  readonly #warnings: PolicyFault[] = []
+  readonly #errors: PolicyError[] = []
+  readonly #warnings: PolicyError[] = []
   /** Where each name was first used. */
   readonly #names = new Map<string, string>()
-  /** Every policy of every document, also those with faults. */
+  /** Every policy of every document, also those with errors. */
   readonly #named: NamedPolicy[] = []
 
   constructor(options: LoadOptions) {
@@ -75,34 +81,34 @@ class Loader {
         .sort(comparePolicies)
         .map((policy) => withExceptions(policy, loaded, exceptions)),
     )
-    return { policies, faults: this.#faults, warnings: this.#warnings }
+    return { policies, errors: this.#errors, warnings: this.#warnings }
   }
 
   /**
-   * A no-break space or its kin is named in place of the faults that follow from it. In a file that
+   * A no-break space or its kin is named in place of the errors that follow from it. In a file that
    * loads it is a warning: a glob in typographic quotes is valid, and matches no image.
    */
   async file({ name, text }: PolicyFile): Promise<void> {
-    const before = this.#faults.length
+    const before = this.#errors.length
     await this.#documents(name, text)
-    const { faults, meant } = readLookalikes(text)
-    const lookalikes = faults.map((fault) => fileFault(name, fault))
+    const { errors, meant } = readLookalikes(text)
+    const lookalikes = errors.map((error) => fileError(name, error))
     if (lookalikes.length === 0) return
-    if (this.#faults.length === before) {
+    if (this.#errors.length === before) {
       this.#warnings.push(...lookalikes.map((each) => ({ ...each, code: 'POLICY_NOTE' as const })))
       return
     }
     const mended = new Loader(this.#options)
     await mended.#documents(name, meant)
-    this.#faults.length = before
-    for (const fault of [...lookalikes, ...mended.#faults]) this.#faults.push(fault)
+    this.#errors.length = before
+    for (const error of [...lookalikes, ...mended.#errors]) this.#errors.push(error)
   }
 
   async #documents(name: string, text: string): Promise<void> {
-    const { documents, faults } = readDocuments(text)
-    for (const fault of faults) this.#faults.push(fileFault(name, fault))
+    const { documents, errors } = readDocuments(text)
+    for (const error of errors) this.#errors.push(fileError(name, error))
     for (const document of documents) {
-      const found = new Faults()
+      const found = new Diagnostics()
       for (const object of objectsOf(document, found)) await this.#object(name, object)
       this.#report(name, document, found.found)
     }
@@ -110,12 +116,12 @@ class Loader {
 
   async #object(file: string, object: SourceObject): Promise<void> {
     const { document, path, value } = object
-    const found = { faults: new Faults(), notes: new Faults() }
+    const found = { errors: new Diagnostics(), notes: new Diagnostics() }
     const kind = kindOf(value, path, this.#options.ignoreOtherKinds ?? false, found)
     const source = `${file}:${document.place(path).line}`
     if (kind === 'PolicyException') await this.#exception(file, object, source, found)
     else if (kind !== undefined) await this.#policy(kind, object, source, found)
-    this.#report(file, document, found.faults.found)
+    this.#report(file, document, found.errors.found)
     this.#report(file, document, found.notes.found, this.#warnings)
   }
 
@@ -123,29 +129,29 @@ class Loader {
     kind: PolicyKind,
     object: SourceObject,
     source: string,
-    found: { faults: Faults; notes: Faults },
+    found: { errors: Diagnostics; notes: Diagnostics },
   ): Promise<void> {
     const named = nameOf(object.value, kind !== 'ImageValidatingPolicy', this.#options)
     if (named !== undefined) {
       this.#named.push({ kind, ...named })
-      this.#claimName('policy', named, object.path, source, found.faults)
+      this.#claimName('policy', named, object.path, source, found.errors)
     }
     const policies = await compilePolicy(object, kind, source, this.#options, found)
-    if (found.faults.count === 0) this.#policies.push(...policies)
+    if (found.errors.count === 0) this.#policies.push(...policies)
   }
 
   async #exception(
     file: string,
     object: SourceObject,
     source: string,
-    found: { faults: Faults; notes: Faults },
+    found: { errors: Diagnostics; notes: Diagnostics },
   ): Promise<void> {
     const named = nameOf(object.value, true, this.#options)
     if (named !== undefined) {
-      this.#claimName('exception', named, object.path, source, found.faults)
+      this.#claimName('exception', named, object.path, source, found.errors)
     }
     const exception = await loadException(object, source, this.#options, found)
-    if (found.faults.count > 0 || exception === undefined) return
+    if (found.errors.count > 0 || exception === undefined) return
     if (isAllowedNamespace(exception.namespace, this.#options.exceptions ?? {})) {
       this.#exceptions.push({ exception, file, object })
       return
@@ -160,13 +166,13 @@ class Loader {
     named: { name: string; namespace?: string },
     path: Path,
     place: string,
-    faults: Faults,
+    errors: Diagnostics,
   ): void {
     const key = policyKey(named)
     const first = this.#names.get(`${what} ${key}`)
     if (first === undefined) this.#names.set(`${what} ${key}`, place)
     else {
-      faults.add(
+      errors.add(
         [...path, 'metadata', 'name'],
         `Duplicate value: ${JSON.stringify(key)}: ${place} and ${first} define the same ${what}`,
       )
@@ -176,7 +182,7 @@ class Loader {
   /** Runs after all files are read, because an exception may refer to a policy in a later file. */
   #addExceptionNotes({ exception, file, object }: FoundException, options: ExceptionOptions): void {
     const { path, document } = object
-    const notes = new Faults()
+    const notes = new Diagnostics()
     if (exception === this.#exceptions[0]?.exception && options.namespaces === undefined) {
       const message =
         'exceptions of every namespace count, as in Kyverno; exceptions.namespaces of the config says which do'
@@ -189,18 +195,18 @@ class Loader {
   #report(
     file: string,
     document: SourceDocument,
-    found: readonly DocumentFault[],
-    into: PolicyFault[] = this.#faults,
+    found: readonly DocumentError[],
+    into: PolicyError[] = this.#errors,
   ): void {
-    const faults = found.map((fault) => {
-      const { code, message, path } = fault
-      return { code, file, ...placeOf(document, fault), path: formatPath(path), message }
+    const errors = found.map((error) => {
+      const { code, message, path } = error
+      return { code, file, ...placeOf(document, error), path: formatPath(path), message }
     })
-    into.push(...faults.sort((a, b) => a.line - b.line || a.column - b.column))
+    into.push(...errors.sort((a, b) => a.line - b.line || a.column - b.column))
   }
 }
 
-function fileFault(file: string, { message, place }: FileFault): PolicyFault {
+function fileError(file: string, { message, place }: FileError): PolicyError {
   return { code: 'POLICY_INVALID', file, ...place, path: '', message }
 }
 

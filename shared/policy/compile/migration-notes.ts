@@ -1,4 +1,4 @@
-import { addNote, type Faults, type Path } from '../document/shape.ts'
+import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** The message of a validation that `migrate` could not translate. Migrated files hold this text. */
@@ -9,7 +9,7 @@ export const UNFINISHED_MIGRATION =
  * Warns of each validation that is still as `migrate` left it when it found no counterpart: it has
  * that message, and its variable counts every image as failing.
  */
-export function addMigrationNotes(policy: CompiledPolicy, path: Path, notes: Faults): void {
+export function addMigrationNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
   const verb = policy.validationActions.includes('Deny') ? 'denies' : 'fails'
   for (const [index, { expression, messageExpression }] of policy.validations.entries()) {
     if (!messageExpression?.source.includes(UNFINISHED_MIGRATION)) continue

@@ -3,7 +3,7 @@ import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { aliasWithScheme } from '../document/attestations.ts'
 import type { PolicySpec } from '../document/schema.ts'
-import type { Faults, Path } from '../document/shape.ts'
+import type { Diagnostics, Path } from '../document/shape.ts'
 import { addNote } from '../document/shape.ts'
 import { POD_CONTROLLERS } from './autogen.ts'
 
@@ -14,7 +14,12 @@ const OF_ITS_OWN =
  * Warns of gaps in a valid policy that an operator should know of before relying on it.
  * `isGenerated` is true if the policy has autogen variants.
  */
-export function addNotes(spec: PolicySpec, isGenerated: boolean, path: Path, notes: Faults): void {
+export function addNotes(
+  spec: PolicySpec,
+  isGenerated: boolean,
+  path: Path,
+  notes: Diagnostics,
+): void {
   const constraints: Path = [...path, 'matchConstraints', 'resourceRules']
   if (spec.credentials?.allowInsecureRegistry === true) {
     addNote(
@@ -40,7 +45,7 @@ export function addNotes(spec: PolicySpec, isGenerated: boolean, path: Path, not
 }
 
 /** Warns of a predicate type that is one of cosign's without its scheme. */
-export function addAttestationNotes(spec: PolicySpec, path: Path, notes: Faults): void {
+export function addAttestationNotes(spec: PolicySpec, path: Path, notes: Diagnostics): void {
   for (const [index, { intoto }] of (spec.attestations ?? []).entries()) {
     const alias = intoto && aliasWithScheme(intoto.type)
     if (alias === undefined) continue
@@ -54,7 +59,7 @@ export function addAutogenNotes(
   { autogen }: PolicySpec,
   isGenerated: boolean,
   path: Path,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   const listed = autogen?.podControllers?.controllers ?? []
   const at: Path = [...path, 'autogen', 'podControllers', 'controllers']
@@ -78,7 +83,7 @@ export function addAutogenNotes(
  */
 export function addWholeObjectNotes(
   expressions: Iterable<readonly [Path, CheckedExpression]>,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   for (const [path, { ast }] of expressions) {
     const [first] = wholeObjects(ast)

@@ -6,8 +6,8 @@ import { signaturePredicates } from '../document/predicates.ts'
 import type { SourceObject } from '../document/read.ts'
 import { addRevocationNotes, notaryRevocation } from '../document/revocation.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
-import { addNote, Faults, formatPath, own, type Path } from '../document/shape.ts'
-import { addUnmatchableFaults } from '../document/unmatchable.ts'
+import { addNote, Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
+import { addUnmatchableErrors } from '../document/unmatchable.ts'
 import type { CompiledPolicy, PolicyKind } from '../types.ts'
 import { assemble } from './assemble.ts'
 import { addAttestorNotes, addExpiryNotes } from './attestor-notes.ts'
@@ -36,26 +36,26 @@ export async function compilePolicy(
   kind: PolicyKind,
   source: string,
   options: LoadOptions,
-  found: { faults: Faults; notes: Faults },
+  found: { errors: Diagnostics; notes: Diagnostics },
 ): Promise<CompiledPolicy[]> {
-  const { faults, notes } = found
+  const { errors, notes } = found
   const specPath = [...path, 'spec']
   const compileOptions = compileOptionsFor(value, kind, options)
-  const document = readPolicy(value, path, faults, kind, options)
-  const compiled = await compileExpressions(own(value, 'spec'), specPath, faults, compileOptions)
+  const document = readPolicy(value, path, errors, kind, options)
+  const compiled = await compileExpressions(own(value, 'spec'), specPath, errors, compileOptions)
   if (document === undefined) return []
   const { spec } = document
   if (spec.credentials !== undefined && options.registries !== undefined) {
-    checkCredentials(spec.credentials, [...specPath, 'credentials'], options.registries, faults)
+    checkCredentials(spec.credentials, [...specPath, 'credentials'], options.registries, errors)
   }
   const shared: Annotated = {
-    predicateTypes: signaturePredicates(value, path, faults),
-    revocation: notaryRevocation(value, path, faults) ?? options.notaryRevocation ?? 'skip',
+    predicateTypes: signaturePredicates(value, path, errors),
+    revocation: notaryRevocation(value, path, errors) ?? options.notaryRevocation ?? 'skip',
   }
-  const builder = { source, specPath, shared, options, compileOptions, faults }
-  addUnmatchableFaults(document, compiled, specPath, faults)
+  const builder = { source, specPath, shared, options, compileOptions, errors }
+  addUnmatchableErrors(document, compiled, specPath, errors)
   const policy = await build(document, compiled, builder)
-  if (faults.count > 0 || policy === undefined) return []
+  if (errors.count > 0 || policy === undefined) return []
   if (spec.evaluation?.admission?.enabled === false) {
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
     addNote(notes, at, 'the policy is switched off at admission, so it is left out')
@@ -82,7 +82,7 @@ export async function compilePolicy(
     const compiledVariant = await compileVariant(value, variant, document, builder)
     if (compiledVariant !== undefined) policies.push(compiledVariant)
   }
-  return faults.count > 0 ? [] : policies
+  return errors.count > 0 ? [] : policies
 }
 
 /** Takes the spec as written, because Kyverno's autogen works on it without our defaults. */
@@ -113,49 +113,49 @@ interface Builder {
   shared: Annotated
   options: LoadOptions
   compileOptions: ExpressionOptions
-  faults: Faults
+  errors: Diagnostics
 }
 
-/** Builds the compiled policy. Undefined if this or an earlier step reported a fault. */
+/** Builds the compiled policy. Undefined if this or an earlier step reported an error. */
 async function build(
   document: PolicyDocument,
   compiled: ReadonlyMap<string, CheckedExpression>,
-  { source, specPath, shared, options, faults }: Builder,
+  { source, specPath, shared, options, errors }: Builder,
 ): Promise<CompiledPolicy | undefined> {
   const { spec } = document
-  const attestors = await attestorsOf(spec, specPath, { ...shared, compiled }, options, faults)
-  if (faults.count > 0) return undefined
+  const attestors = await attestorsOf(spec, specPath, { ...shared, compiled }, options, errors)
+  if (errors.count > 0) return undefined
   const hash = await policyHash(spec, attestors, options)
   return assemble(document, { source, hash, attestors, compiled, specPath })
 }
 
-/** Compiles an autogen variant. Undefined on faults, which point at the original expressions. */
+/** Compiles an autogen variant. Undefined on errors, which point at the original expressions. */
 async function compileVariant(
   value: Record<string, unknown>,
   variant: AutogenVariant,
   { kind }: PolicyDocument,
   builder: Builder,
 ): Promise<CompiledPolicy | undefined> {
-  const { specPath, options, compileOptions, faults } = builder
-  const found = new Faults()
+  const { specPath, options, compileOptions, errors } = builder
+  const found = new Diagnostics()
   const path = specPath.slice(0, -1)
   const document = readPolicy({ ...value, spec: variant.spec }, path, found, kind, options)
   const compiled = await compileExpressions(variant.spec, specPath, found, compileOptions)
   const policy =
     document === undefined
       ? undefined
-      : await build(document, compiled, { ...builder, faults: found })
+      : await build(document, compiled, { ...builder, errors: found })
   const controllers = variant.targets.map(({ resource }) => resource).join(', ')
   const sources = new Map(
     expressionsOf(variant.spec, specPath).map((each) => [formatPath(each.path), each.source]),
   )
-  for (const fault of found.found) {
-    const source = sources.get(formatPath(fault.path))
+  for (const error of found.found) {
+    const source = sources.get(formatPath(error.path))
     const where =
       source === undefined ? '' : `, where it is ${JSON.stringify(source.slice(0, 200))}`
     // Drop the offset: it refers to the rewritten expression, which is not in the file.
-    const { offset, ...rest } = fault
-    faults.report({ ...rest, message: `for ${controllers}${where}: ${fault.message}` })
+    const { offset, ...rest } = error
+    errors.report({ ...rest, message: `for ${controllers}${where}: ${error.message}` })
   }
   return policy === undefined ? undefined : { ...policy, autogen: variant.config }
 }

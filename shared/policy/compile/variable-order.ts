@@ -1,7 +1,7 @@
 import { chainsOf } from '../../cel/chains.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import type { SourceExpression } from '../document/expressions.ts'
-import type { Faults } from '../document/shape.ts'
+import type { Diagnostics } from '../document/shape.ts'
 import { requestEnvironment } from './environment.ts'
 
 /** A use of one variable in another. */
@@ -23,8 +23,8 @@ export class VariableOrder {
     }
   }
 
-  /** Adds a fault for each use of a variable that comes later, naming the cycle if there is one, and says whether there was any. */
-  addFaults({ name, path }: SourceExpression, faults: Faults): boolean {
+  /** Adds an error for each use of a variable that comes later, naming the cycle if there is one, and says whether there was any. */
+  addErrors({ name, path }: SourceExpression, errors: Diagnostics): boolean {
     if (name === undefined || this.#seen.has(name)) return false
     this.#seen.add(name)
     const early = (this.#uses.get(name) ?? []).filter(
@@ -36,7 +36,7 @@ export class VariableOrder {
         cycle === undefined
           ? `variable ${JSON.stringify(use.name)} comes later: a variable sees only those before it`
           : `variables need each other: ${[name, ...cycle].join(' → ')}`
-      faults.report({ code: 'CEL_CHECK', path, message, offset: use.offset })
+      errors.report({ code: 'CEL_CHECK', path, message, offset: use.offset })
     }
     return early.length > 0
   }

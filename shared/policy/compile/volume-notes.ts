@@ -1,7 +1,7 @@
 import { ruleMismatch } from '../../admission/rule.ts'
 import { findVolumeCoverage, IMAGE_VOLUMES } from '../analysis/image-volumes.ts'
 import type { LoadOptions } from '../document/options.ts'
-import { addNote, type Faults, type Path } from '../document/shape.ts'
+import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { type CompiledPolicy, policyKey } from '../types.ts'
 
 /** The built-in resources that have volumes, by API group. */
@@ -16,7 +16,7 @@ export function addVolumeNotes(
   policy: CompiledPolicy,
   { isForImageReviews }: LoadOptions,
   path: Path,
-  notes: Faults,
+  notes: Diagnostics,
 ): void {
   if (!policy.validationActions.includes('Deny') || !matchesVolumes(policy)) return
   const { readsVolumes, readsContainers, extractors } = findVolumeCoverage(policy)

@@ -19,13 +19,13 @@ const ALIASES: Readonly<Record<string, string>> = {
 export const WITHOUT_SCHEME = /^[A-Za-z0-9-]+\.[A-Za-z0-9.-]+\/[^\s,]{1,500}$/
 
 /** An alias, or a URI with or without its scheme. Anything else must be a typo, and would deny every image. */
-const predicateType: Shape<string> = (value, path, faults) => {
-  const type = nonBlank(value, path, faults)
+const predicateType: Shape<string> = (value, path, errors) => {
+  const type = nonBlank(value, path, errors)
   if (type === undefined || Object.hasOwn(ALIASES, type) || URL.canParse(type)) return type
   if (WITHOUT_SCHEME.test(type)) return type
   const names = Object.keys(ALIASES).join(', ')
   const detail = `must be a URI or one of ${names}`
-  return faults.add(path, `Invalid value: ${JSON.stringify(type)}: ${detail}`)
+  return errors.add(path, `Invalid value: ${JSON.stringify(type)}: ${detail}`)
 }
 
 /** One entry of `spec.attestations`, as it is written. */

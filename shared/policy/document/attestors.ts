@@ -1,8 +1,8 @@
 import { isRecord } from '../../json.ts'
 import type { HashAlgorithm } from '../../signature/types.ts'
 import {
+  type Diagnostics,
   expression,
-  type Faults,
   flag,
   isPresent,
   isSet,
@@ -51,17 +51,17 @@ export function isGiven(source: TextSource | undefined): source is TextSource {
 }
 
 /** A string. As in Kyverno, an empty one is treated as absent. */
-const emptyAsAbsent: Shape<string> = (value, path, faults) => text(value, path, faults) || undefined
+const emptyAsAbsent: Shape<string> = (value, path, errors) => text(value, path, errors) || undefined
 
 /** The source of an expression; empty is absent here as well. */
-const source: Shape<string> = (value, path, faults) =>
-  value === '' ? undefined : expression(value, path, faults)
+const source: Shape<string> = (value, path, errors) =>
+  value === '' ? undefined : expression(value, path, errors)
 
-const hashAlgorithm: Shape<HashAlgorithm> = (value, path, faults) => {
-  const name = emptyAsAbsent(value, path, faults)
+const hashAlgorithm: Shape<HashAlgorithm> = (value, path, errors) => {
+  const name = emptyAsAbsent(value, path, errors)
   if (name === undefined) return undefined
   if (name === 'sha224') {
-    return faults.add(
+    return errors.add(
       path,
       'sha224 is not supported: WebCrypto does not have it',
       'POLICY_UNSUPPORTED',
@@ -69,7 +69,7 @@ const hashAlgorithm: Shape<HashAlgorithm> = (value, path, faults) => {
   }
   const supported = ['sha256', 'sha384', 'sha512'] as const
   const found = supported.find((each) => each === name)
-  return found ?? faults.add(path, unsupportedValue(name, supported))
+  return found ?? errors.add(path, unsupportedValue(name, supported))
 }
 
 const key = object(
@@ -79,12 +79,12 @@ const key = object(
     hashAlgorithm: optional(hashAlgorithm),
     expression: optional(source),
   },
-  (fields, path, faults) => {
+  (fields, path, errors) => {
     const given = ['data', 'kms', 'expression'].filter((name) => isSet(fields, name))
     if (given.length === 0)
-      faults.add(path, 'Required value: one of data, kms and expression must be set')
+      errors.add(path, 'Required value: one of data, kms and expression must be set')
     if (given.length > 1) {
-      faults.add(path, `Invalid value: ${given.join(' and ')} are set, only one may be`)
+      errors.add(path, `Invalid value: ${given.join(' and ')} are set, only one may be`)
     }
   },
 )
@@ -106,31 +106,31 @@ const identity = object(
     subjectRegExp: optional(emptyAsAbsent),
     subjectExpression: optional(source),
   },
-  (fields, path, faults) => {
+  (fields, path, errors) => {
     for (const names of [
       ['issuer', 'issuerRegExp'],
       ['subject', 'subjectRegExp', 'subjectExpression'],
     ]) {
       if (names.filter((each) => isSet(fields, each)).length === 1) continue
       const all = `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
-      faults.add(path, `Invalid value: exactly one of ${all} must be set`)
+      errors.add(path, `Invalid value: exactly one of ${all} must be set`)
     }
   },
 )
 
 const keyless = object({
   identities: required(
-    listRule(listOf(identity), (_items, path, faults, count) => {
-      if (count === 0) faults.add(path, 'Required value: at least one identity')
+    listRule(listOf(identity), (_items, path, errors, count) => {
+      if (count === 0) errors.add(path, 'Required value: at least one identity')
     }),
   ),
   roots: optional(emptyAsAbsent),
   additionalExtensions: optional(mapOf(text)),
 })
 
-const notBoth: Rule = (fields, path, faults) => {
+const notBoth: Rule = (fields, path, errors) => {
   if (isSet(fields, 'value') && isSet(fields, 'expression')) {
-    faults.add(path, 'Invalid value: value and expression are set, only one may be')
+    errors.add(path, 'Invalid value: value and expression are set, only one may be')
   }
 }
 
@@ -138,10 +138,10 @@ const textSource = object({ value: optional(emptyAsAbsent), expression: optional
 
 const certificate = object(
   { cert: optional(textSource), certChain: optional(textSource) },
-  (fields, path, faults) => {
+  (fields, path, errors) => {
     const given = ['cert', 'certChain'].filter((name) => hasValueOrExpression(own(fields, name)))
     if (given.length === 0)
-      faults.add(path, 'Required value: one of cert and certChain must be set')
+      errors.add(path, 'Required value: one of cert and certChain must be set')
   },
 )
 
@@ -169,16 +169,16 @@ const tuf = object({
 })
 
 /** Requires exactly one. Kyverno uses the first and ignores the rest, which can hide a mistake. */
-const oneSigner: Rule = (fields, path, faults) => {
+const oneSigner: Rule = (fields, path, errors) => {
   const given = ['key', 'keyless', 'certificate'].filter((name) => isPresent(fields, name))
   if (given.length === 0) {
-    faults.add(
+    errors.add(
       path,
       'Required value: cosign verifier needs to have one key, keyless or certificate fields set',
     )
   }
   if (given.length > 1) {
-    faults.add(path, `Invalid value: ${given.join(' and ')} are set, only one may be`)
+    errors.add(path, `Invalid value: ${given.join(' and ')} are set, only one may be`)
   }
 }
 
@@ -202,9 +202,9 @@ export type CosignSpec = NonNullable<ReturnType<typeof cosign>>
 /** Rejects empty certificates at load time, since nothing could verify against them. */
 const certificates = object(
   { value: optional(emptyAsAbsent), expression: optional(source) },
-  (fields, path, faults) => {
-    if (!hasValueOrExpression(fields)) faults.add(path, 'Required value: certificates in PEM')
-    notBoth(fields, path, faults)
+  (fields, path, errors) => {
+    if (!hasValueOrExpression(fields)) errors.add(path, 'Required value: certificates in PEM')
+    notBoth(fields, path, errors)
   },
 )
 
@@ -223,8 +223,12 @@ const entry = object(
 )
 
 /** One entry of `spec.attestors`. Key material is validated later, during compilation. */
-export const attestor: Shape<AttestorFields> = (value: unknown, path: Path, faults: Faults) => {
-  const read = entry(value, path, faults)
+export const attestor: Shape<AttestorFields> = (
+  value: unknown,
+  path: Path,
+  errors: Diagnostics,
+) => {
+  const read = entry(value, path, errors)
   if (read?.notary !== undefined) return { name: read.name, notary: read.notary }
   return read?.cosign === undefined ? undefined : { name: read.name, cosign: read.cosign }
 }

@@ -20,17 +20,17 @@ import {
 
 const labelKey = named(isQualifiedName, 'is not a label key')
 
-const labelValue: Shape<string> = (value, path, faults) => {
-  const label = text(value, path, faults)
+const labelValue: Shape<string> = (value, path, errors) => {
+  const label = text(value, path, errors)
   if (label === undefined || isLabelValue(label)) return label
-  return faults.add(path, `Invalid value: ${JSON.stringify(label)}: is not a label value`)
+  return errors.add(path, `Invalid value: ${JSON.stringify(label)}: is not a label value`)
 }
 
-const matchLabels: Shape<Record<string, string>> = (value, path, faults) => {
+const matchLabels: Shape<Record<string, string>> = (value, path, errors) => {
   for (const key of isRecord(value) ? Object.keys(value) : []) {
-    labelKey(key, [...path, key], faults)
+    labelKey(key, [...path, key], errors)
   }
-  return mapOf(labelValue)(value, path, faults)
+  return mapOf(labelValue)(value, path, errors)
 }
 
 const selectorTerm = object(
@@ -39,17 +39,17 @@ const selectorTerm = object(
     operator: required(oneOf('In', 'NotIn', 'Exists', 'DoesNotExist')),
     values: optional(listOf(labelValue)),
   },
-  (term, path, faults) => {
+  (term, path, errors) => {
     const operator = own(term, 'operator')
     const needsValues = operator === 'In' || operator === 'NotIn'
     if (needsValues && !isSet(term, 'values')) {
-      faults.add(
+      errors.add(
         [...path, 'values'],
         "Required value: must be specified when `operator` is 'In' or 'NotIn'",
       )
     }
     if ((operator === 'Exists' || operator === 'DoesNotExist') && isSet(term, 'values')) {
-      faults.add(
+      errors.add(
         [...path, 'values'],
         "Forbidden: may not be specified when `operator` is 'Exists' or 'DoesNotExist'",
       )
@@ -64,10 +64,10 @@ export const labelSelector = object({
 
 /** A non-empty list of names in which `*`, if present, is the only entry. */
 export function names(kind: string, item: Shape<string> = nonBlank): Shape<string[]> {
-  return listRule(listOf(item), (items, path, faults, count) => {
-    if (count === 0) faults.add(path, 'Required value')
+  return listRule(listOf(item), (items, path, errors, count) => {
+    if (count === 0) errors.add(path, 'Required value')
     if (items.length > 1 && items.includes('*')) {
-      faults.add(
+      errors.add(
         path,
         `Invalid value: ${JSON.stringify(items)}: if '*' is present, must not specify other ${kind}`,
       )
@@ -76,10 +76,10 @@ export function names(kind: string, item: Shape<string> = nonBlank): Shape<strin
 }
 
 /** A rule's resources and subresources. No entry may be covered by a wildcard entry. */
-export const resources = listRule(listOf(nonBlank), (items, path, faults, count) => {
-  if (count === 0) faults.add(path, 'Required value')
+export const resources = listRule(listOf(nonBlank), (items, path, errors, count) => {
+  if (count === 0) errors.add(path, 'Required value')
   const clash = (message: string, at: Path = path) =>
-    faults.add(at, `Invalid value: ${JSON.stringify(items)}: ${message}`)
+    errors.add(at, `Invalid value: ${JSON.stringify(items)}: ${message}`)
   if (items.length > 1 && items.includes('*/*')) {
     clash("if '*/*' is present, must not specify other resources")
   }
@@ -124,8 +124,8 @@ const NEEDS_RULE = 'a matchConstraints with at least one resource rule is requir
 /** `spec.matchConstraints`: at least one resource rule. */
 export const matchConstraints = object({
   resourceRules: required(
-    listRule(listOf(resourceRule), (_rules, path, faults, count) => {
-      if (count === 0) faults.add(path, `Required value: ${NEEDS_RULE}`)
+    listRule(listOf(resourceRule), (_rules, path, errors, count) => {
+      if (count === 0) errors.add(path, `Required value: ${NEEDS_RULE}`)
     }),
     NEEDS_RULE,
   ),

@@ -1,7 +1,7 @@
 import { CREDENTIAL_PROVIDERS, type CredentialNames } from '../../registry/types.ts'
 import {
+  type Diagnostics,
   defaulted,
-  type Faults,
   flag,
   listOf,
   nonBlank,
@@ -38,16 +38,16 @@ export function credentialNames({ providers, secrets }: CredentialFields): Crede
 }
 
 /**
- * Adds a fault for each name that the config lacks. Kyverno skips a missing Secret, and the failed
+ * Adds an error for each name that the config lacks. Kyverno skips a missing Secret, and the failed
  * login then makes the image look unsigned.
  */
 export function checkCredentials(
   fields: CredentialFields,
   path: Path,
   known: KnownRegistries,
-  faults: Faults,
+  errors: Diagnostics,
 ): void {
-  checkSecrets(fields.secrets, [...path, 'secrets'], known, faults)
+  checkSecrets(fields.secrets, [...path, 'secrets'], known, errors)
   for (const [index, provider] of fields.providers.entries()) {
     if (known.providers.includes(provider)) continue
     const entry =
@@ -55,25 +55,25 @@ export function checkCredentials(
         ? 'an entry with a docker config or a host'
         : `an entry with provider: ${provider}`
     const message = `Not found: "${provider}": registries.credentials of the config needs ${entry}`
-    faults.add([...path, 'providers', index], message)
+    errors.add([...path, 'providers', index], message)
   }
   if (fields[insecure] && known.plainHttp.length === 0) {
     const message =
       'Forbidden: registries without TLS are allowed by name only, in registries.plainHttp of the config'
-    faults.add([...path, insecure], message)
+    errors.add([...path, insecure], message)
   }
 }
 
-/** Adds a fault for each Secret that the config does not have. */
+/** Adds an error for each Secret that the config does not have. */
 export function checkSecrets(
   names: readonly string[],
   path: Path,
   known: Pick<KnownRegistries, 'secrets'>,
-  faults: Faults,
+  errors: Diagnostics,
 ): void {
   for (const [index, name] of names.entries()) {
     if (known.secrets.includes(name)) continue
     const message = `Not found: ${JSON.stringify(name)}: Secrets are not read from a cluster; registries.secrets of the config needs an entry of this name`
-    faults.add([...path, index], message)
+    errors.add([...path, index], message)
   }
 }

@@ -16,9 +16,9 @@ import {
 
 /** A non-empty string, with Kyverno's error message. */
 function specified(what: string): Shape<string> {
-  return (value, path, faults) => {
-    const read = text(value, path, faults)
-    return read === '' ? faults.add(path, `Invalid value: "": must specify ${what}`) : read
+  return (value, path, errors) => {
+    const read = text(value, path, errors)
+    return read === '' ? errors.add(path, `Invalid value: "": must specify ${what}`) : read
   }
 }
 
@@ -29,18 +29,18 @@ const policyRefs = listRule(
       name: required(specified('policy name'), 'must specify policy name'),
     }),
   ),
-  (_refs, path, faults, count) => {
-    if (count === 0) faults.add(path, 'Invalid value: []: must specify at least one policy ref')
+  (_refs, path, errors, count) => {
+    if (count === 0) errors.add(path, 'Invalid value: []: must specify at least one policy ref')
   },
 )
 
 /** Epoch milliseconds of an RFC 3339 time. */
-const time: Shape<number> = (value, path, faults) => {
-  const read = text(value, path, faults)
+const time: Shape<number> = (value, path, errors) => {
+  const read = text(value, path, errors)
   if (read === undefined) return undefined
   const found = parseTime(read)
   const example = 'must be a time such as 2027-01-31T00:00:00Z'
-  return found ?? faults.add(path, `Invalid value: ${JSON.stringify(read)}: ${example}`)
+  return found ?? errors.add(path, `Invalid value: ${JSON.stringify(read)}: ${example}`)
 }
 
 const TIME =
@@ -68,8 +68,8 @@ export type ExceptionSpec = ObjectOf<typeof specFields>
 
 /** Rejects an empty pattern, which matches no image and must be a mistake. */
 function nonEmpty(shape: Shape<string>): Shape<string> {
-  return (value, path, faults) =>
-    value === '' ? faults.add(path, 'Required value') : shape(value, path, faults)
+  return (value, path, errors) =>
+    value === '' ? errors.add(path, 'Required value') : shape(value, path, errors)
 }
 
 /** The schema of a PolicyException. Its expressions are not checked here. */

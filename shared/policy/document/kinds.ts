@@ -1,7 +1,7 @@
 import { editDistance } from '../../edit-distance.ts'
 import type { PolicyKind } from '../types.ts'
 import { migrateAdvice } from './foreign.ts'
-import { addNote, type Faults, own, type Path, unsupportedValue } from './shape.ts'
+import { addNote, type Diagnostics, own, type Path, unsupportedValue } from './shape.ts'
 
 /** The API group of the documents. */
 export const POLICY_GROUP = 'policies.kyverno.io'
@@ -22,21 +22,21 @@ const KINDS = Object.keys(VERSIONS)
 const OLD_GROUP = 'kyverno.io'
 
 /**
- * The kind of a loadable object. Any other object yields undefined and a fault, or a warning with
- * `ignoreOthers`. A misspelt kind is always a fault, so that a typo cannot drop a policy.
+ * The kind of a loadable object. Any other object yields undefined and an error, or a warning with
+ * `ignoreOthers`. A misspelt kind is always an error, so that a typo cannot drop a policy.
  */
 export function kindOf(
   value: Record<string, unknown>,
   path: Path,
   ignoreOthers: boolean,
-  { faults, notes }: { faults: Faults; notes: Faults },
+  { errors, notes }: { errors: Diagnostics; notes: Diagnostics },
 ): DocumentKind | undefined {
   const apiVersion = own(value, 'apiVersion')
   const kind = own(value, 'kind')
   const migrate = migrateAdvice(value)
   if (typeof apiVersion !== 'string' || typeof kind !== 'string') {
-    if (typeof apiVersion !== 'string') faults.add([...path, 'apiVersion'], 'Required value')
-    if (typeof kind !== 'string') faults.add([...path, 'kind'], `Required value${migrate}`)
+    if (typeof apiVersion !== 'string') errors.add([...path, 'apiVersion'], 'Required value')
+    if (typeof kind !== 'string') errors.add([...path, 'kind'], `Required value${migrate}`)
     return undefined
   }
   const [group, version = ''] = apiVersion.split('/')
@@ -44,7 +44,7 @@ export function kindOf(
     if (VERSIONS[kind].includes(version)) return kind
     const served = VERSIONS[kind].map((each) => `${POLICY_GROUP}/${each}`)
     const message = unsupportedValue(apiVersion, served)
-    return faults.add([...path, 'apiVersion'], message, 'POLICY_UNSUPPORTED')
+    return errors.add([...path, 'apiVersion'], message, 'POLICY_UNSUPPORTED')
   }
   const what = `${kind} of ${apiVersion}`
   if (ignoreOthers && !isTypo(kind, group)) {
@@ -52,7 +52,7 @@ export function kindOf(
     return undefined
   }
   const advice = isTypo(kind, group) ? '' : '; ignoreOtherKinds: true in the config leaves it out'
-  return faults.add(
+  return errors.add(
     [...path, 'kind'],
     `${what}: only ${KINDS.slice(0, -1).join(', ')} and ${KINDS.at(-1)} of ${POLICY_GROUP} can be loaded${migrate || advice}`,
     'POLICY_UNSUPPORTED',

@@ -17,10 +17,10 @@ import {
 
 /** A name that must satisfy a predicate, with the API server's error wording. */
 export function named(isRight: (name: string) => boolean, what: string): Shape<string> {
-  return (value, path, faults) => {
-    const name = nonBlank(value, path, faults)
+  return (value, path, errors) => {
+    const name = nonBlank(value, path, errors)
     if (name === undefined || isRight(name)) return name
-    return faults.add(path, `Invalid value: ${JSON.stringify(name)}: ${what}`)
+    return errors.add(path, `Invalid value: ${JSON.stringify(name)}: ${what}`)
   }
 }
 
@@ -42,10 +42,10 @@ const fields = {
   uid: optional(anything),
 }
 
-const forbidden: Shape<undefined> = (value, path, faults) =>
+const forbidden: Shape<undefined> = (value, path, errors) =>
   value === ''
     ? undefined
-    : faults.add(path, 'Forbidden: an ImageValidatingPolicy belongs to the whole cluster')
+    : errors.add(path, 'Forbidden: an ImageValidatingPolicy belongs to the whole cluster')
 
 /** `metadata` of a cluster-scoped object. */
 export const clusterMetadata = object({ ...fields, namespace: optional(forbidden) })
@@ -64,7 +64,7 @@ export function namespacedMetadata(
   const field =
     fallback === undefined ? required(namespace, missing) : defaulted(namespace, () => fallback)
   const shape = object({ ...fields, namespace: field })
-  return (value, path, faults) => shape(withoutEmpty(value), path, faults)
+  return (value, path, errors) => shape(withoutEmpty(value), path, errors)
 }
 
 /** Kubernetes treats an empty namespace as absent. */

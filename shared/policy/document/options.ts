@@ -39,7 +39,7 @@ export interface LoadOptions {
    * exception's own namespace.
    */
   exceptions?: ExceptionOptions
-  /** Objects that are neither policies nor exceptions are left out with a warning. Without it each of them is a fault. */
+  /** Objects that are neither policies nor exceptions are left out with a warning. Without it each of them is an error. */
   ignoreOtherKinds?: boolean
   /**
    * Allows `http.*` in namespaced policies. Their authors can then send request data to the hosts

@@ -1,4 +1,4 @@
-import { descend, type Outline } from '../../yaml/outline.ts'
+import { descend, type SourceNode } from '../../yaml/source-node.ts'
 import type { Path } from './shape.ts'
 
 /** A place in a file, one-based; columns count code points. */
@@ -7,7 +7,7 @@ export interface Place {
   column: number
 }
 
-/** For faults without a position, such as those of a whole file. */
+/** For errors without a position, such as those of a whole file. */
 export const NO_PLACE: Place = { line: 0, column: 0 }
 
 const SURROGATE_PAIR = /[\ud800-\udbff][\udc00-\udfff]/g
@@ -50,13 +50,13 @@ export class Source {
   }
 
   /** Where a message about a path should point: at a scalar, or else at the nearest key. */
-  placeOf(root: Outline, path: Path, at?: 'key'): Place {
+  placeOf(root: SourceNode, path: Path, at?: 'key'): Place {
     const { node, isFound } = descend(root, path)
     const isScalar = isFound && node.children === undefined && node.anchored === undefined
     return this.place((isScalar && at !== 'key') || node.keyStart < 0 ? node.start : node.keyStart)
   }
 
-  placeInText(root: Outline, path: Path, offset: number): Place {
+  placeInText(root: SourceNode, path: Path, offset: number): Place {
     const { node, isFound } = descend(root, path)
     if (!isFound || node.children !== undefined) return NO_PLACE
     const { start, end } = node.anchored ?? node

@@ -1,7 +1,7 @@
 import { MAX_PREDICATE_TYPES } from '../../limits/signature.ts'
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
-import type { Faults, Path } from './shape.ts'
+import type { Diagnostics, Path } from './shape.ts'
 
 /**
  * The policy annotation that lists, separated by commas, the predicate types whose attestations are
@@ -15,12 +15,12 @@ const URI = /^[A-Za-z][A-Za-z0-9+.-]*:[^\s,]{1,500}$/
 
 /**
  * The predicate types that all of the policy's cosign attestors accept as signatures. Invalid
- * entries are added to `faults`.
+ * entries are added to `errors`.
  */
 export function signaturePredicates(
   document: Record<string, unknown>,
   path: Path,
-  faults: Faults,
+  errors: Diagnostics,
 ): readonly string[] {
   const value = annotationOf(document, PREDICATE_TYPES)
   if (value === undefined) return []
@@ -28,13 +28,13 @@ export function signaturePredicates(
   const types = value.split(',').map((type) => type.trim())
   for (const type of types) {
     if (URI.test(type) || WITHOUT_SCHEME.test(type)) continue
-    faults.add(
+    errors.add(
       where,
       `Invalid value: ${JSON.stringify(type.slice(0, 100))}: not the URI of a predicate type`,
     )
   }
   if (types.length > MAX_PREDICATE_TYPES) {
-    faults.add(where, `Too many: ${types.length}: must have at most ${MAX_PREDICATE_TYPES} items`)
+    errors.add(where, `Too many: ${types.length}: must have at most ${MAX_PREDICATE_TYPES} items`)
   }
   return [...new Set(types)].sort()
 }

@@ -2,15 +2,15 @@ import type { Document } from 'yaml'
 import { utf8 } from '../../bytes.ts'
 import { isRecord, JsonDouble, type JsonValue } from '../../json.ts'
 import { MAX_POLICY_BYTES, MAX_POLICY_VALUES } from '../../limits/documents.ts'
-import { MAX_LISTED_FAULTS } from '../../limits/review.ts'
+import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { withLineFeeds } from '../../yaml/line-ends.ts'
-import { asMeant, lookalikeFaults, lookalikesIn } from '../../yaml/lookalikes.ts'
-import type { Outline } from '../../yaml/outline.ts'
+import { asMeant, lookalikeErrors, lookalikesIn } from '../../yaml/lookalikes.ts'
 import { parseNodes, problemsOf, readNodes } from '../../yaml/reader.ts'
+import type { SourceNode } from '../../yaml/source-node.ts'
 import { TAB_INDENTATION } from '../../yaml/survey.ts'
 import { indentingTabs } from '../../yaml/tabs.ts'
 import { NO_PLACE, type Place, Source } from './places.ts'
-import { type DocumentFault, type Faults, own, type Path } from './shape.ts'
+import { type Diagnostics, type DocumentError, own, type Path } from './shape.ts'
 
 /** One YAML or JSON document as plain data, with source positions. */
 export interface SourceDocument<Value = unknown> {
@@ -21,8 +21,8 @@ export interface SourceDocument<Value = unknown> {
   placeInText(path: Path, offset: number): Place
 }
 
-/** A fault of a file that belongs to no value. */
-export interface FileFault {
+/** An error of a file that belongs to no value. */
+export interface FileError {
   message: string
   place: Place
 }
@@ -30,28 +30,28 @@ export interface FileFault {
 /** A parsed file. Documents with syntax errors are omitted. */
 export interface FileContents<Value = unknown> {
   documents: SourceDocument<Value>[]
-  faults: FileFault[]
+  errors: FileError[]
 }
 
-/** The documents of a YAML or JSON file, read as kubectl reads them. Never throws: what cannot be read is a fault with its place. */
+/** The documents of a YAML or JSON file, read as kubectl reads them. Never throws: what cannot be read is an error with its place. */
 export function readDocuments(text: string): FileContents {
   if (text.length > MAX_POLICY_BYTES || utf8(text).length > MAX_POLICY_BYTES) {
     return refusedFile(`the file is larger than ${MAX_POLICY_BYTES} bytes`)
   }
-  const { documents, faults } = readExactDocuments(withLineFeeds(text), MAX_POLICY_VALUES)
-  return { documents: documents.map((each) => ({ ...each, value: plain(each.value) })), faults }
+  const { documents, errors } = readExactDocuments(withLineFeeds(text), MAX_POLICY_VALUES)
+  return { documents: documents.map((each) => ({ ...each, value: plain(each.value) })), errors }
 }
 
-/** A fault for each line with a no-break space or its kin, and the text as it was meant. */
-export function readLookalikes(written: string): { faults: FileFault[]; meant: string } {
+/** An error for each line with a no-break space or its kin, and the text as it was meant. */
+export function readLookalikes(written: string): { errors: FileError[]; meant: string } {
   const text = withLineFeeds(written)
   const found = text.length > MAX_POLICY_BYTES ? [] : lookalikesIn(text)
   const source = new Source(text)
-  const faults = lookalikeFaults(text, found).map(({ message, offset }) => ({
+  const errors = lookalikeErrors(text, found).map(({ message, offset }) => ({
     message,
     place: source.place(offset),
   }))
-  return { faults, meant: asMeant(text, found) }
+  return { errors, meant: asMeant(text, found) }
 }
 
 /** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
@@ -66,13 +66,13 @@ function readExactDocuments(text: string, maxValues: number): FileContents<JsonV
     )
   }
   const source = new Source(text)
-  const contents: FileContents<JsonValue> = { documents: [], faults: [] }
+  const contents: FileContents<JsonValue> = { documents: [], errors: [] }
   for (const document of parsed) readDocument(document, source, maxValues, contents)
   return contents
 }
 
 function refusedFile(message: string): FileContents<never> {
-  return { documents: [], faults: [{ message, place: NO_PLACE }] }
+  return { documents: [], errors: [{ message, place: NO_PLACE }] }
 }
 
 function readDocument(
@@ -87,19 +87,19 @@ function readDocument(
     tabs.length > 0
       ? tabs.map((offset) => ({ message: TAB_INDENTATION, offset }))
       : problems.map(({ message, pos }) => ({ message, offset: pos[0] }))
-  for (const { message, offset } of syntax.slice(0, MAX_LISTED_FAULTS)) {
-    into.faults.push({ message, place: source.place(offset) })
+  for (const { message, offset } of syntax.slice(0, MAX_LISTED_ERRORS)) {
+    into.errors.push({ message, place: source.place(offset) })
   }
   if (problems.length > 0 || document.contents === null) return
-  const { value, outline, faults } = readNodes(document, maxValues)
-  for (const { message, node } of faults) {
-    into.faults.push({ message, place: source.place(node.range?.[0] ?? 0) })
+  const { value, outline, errors } = readNodes(document, maxValues)
+  for (const { message, node } of errors) {
+    into.errors.push({ message, place: source.place(node.range?.[0] ?? 0) })
   }
-  if (faults.length > 0 || value === null) return
+  if (errors.length > 0 || value === null) return
   into.documents.push(sourceDocument(source, outline))
 }
 
-export function sourceDocument(source: Source, outline: Outline): SourceDocument<JsonValue> {
+export function sourceDocument(source: Source, outline: SourceNode): SourceDocument<JsonValue> {
   return {
     value: outline.value,
     place: (path, at) => source.placeOf(outline, path, at),
@@ -137,11 +137,11 @@ const LIST_KINDS: ReadonlySet<unknown> = new Set([
 ])
 
 /**
- * The objects of a document, with Lists expanded recursively. Non-objects are added to `faults`.
+ * The objects of a document, with Lists expanded recursively. Non-objects are added to `errors`.
  */
-export function objectsOf(document: SourceDocument, faults: Faults): SourceObject[] {
-  if (isRecord(document.value)) return expanded(document.value, document, [], faults)
-  faults.add([], 'a document must be an object with apiVersion and kind')
+export function objectsOf(document: SourceDocument, errors: Diagnostics): SourceObject[] {
+  if (isRecord(document.value)) return expanded(document.value, document, [], errors)
+  errors.add([], 'a document must be an object with apiVersion and kind')
   return []
 }
 
@@ -149,25 +149,25 @@ function expanded(
   value: Record<string, unknown>,
   document: SourceDocument,
   path: Path,
-  faults: Faults,
+  errors: Diagnostics,
 ): SourceObject[] {
   if (!LIST_KINDS.has(own(value, 'kind'))) return [{ value, document, path }]
   const items = own(value, 'items')
   if (!Array.isArray(items)) {
-    faults.add([...path, 'items'], 'Required value: a List has items')
+    errors.add([...path, 'items'], 'Required value: a List has items')
     return []
   }
   return items.flatMap((item, index): SourceObject[] => {
     const at = [...path, 'items', index]
-    if (isRecord(item)) return expanded(item, document, at, faults)
-    faults.add(at, 'an item must be an object with apiVersion and kind')
+    if (isRecord(item)) return expanded(item, document, at, errors)
+    errors.add(at, 'an item must be an object with apiVersion and kind')
     return []
   })
 }
 
-/** A fault's place in its document. */
-export function placeOf(document: SourceDocument, fault: DocumentFault): Place {
-  return fault.offset === undefined
-    ? document.place(fault.path, fault.at)
-    : document.placeInText(fault.path, fault.offset)
+/** An error's place in its document. */
+export function placeOf(document: SourceDocument, error: DocumentError): Place {
+  return error.offset === undefined
+    ? document.place(error.path, error.at)
+    : document.placeInText(error.path, error.offset)
 }

@@ -11,9 +11,9 @@ import { isIdentifier, isQualifiedName } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
   anything,
+  type Diagnostics,
   defaulted,
   expression,
-  type Faults,
   flag,
   integer,
   isSet,
@@ -48,25 +48,25 @@ export const matchConditions = namedExpressions(qualifiedName, MAX_MATCH_CONDITI
 const variableName = named(isIdentifier, 'must be a CEL identifier that is not a reserved word')
 
 /** A glob that matches image references. */
-export const glob: Shape<string> = (value, path, faults) => {
-  const pattern = text(value, path, faults)
+export const glob: Shape<string> = (value, path, errors) => {
+  const pattern = text(value, path, errors)
   if (pattern === undefined || pattern === '') return pattern
   try {
     return compileGlob(pattern).pattern
   } catch (error) {
-    return faults.add(path, error instanceof Error ? error.message : String(error))
+    return errors.add(path, error instanceof Error ? error.message : String(error))
   }
 }
 
 const imageReference = object(
   { glob: optional(glob), expression: optional(text) },
-  (fields, path, faults) => {
+  (fields, path, errors) => {
     const given = ['glob', 'expression'].filter((name) => isSet(fields, name))
     if (given.length === 0) {
-      faults.add(path, 'Required value: either glob or expression must be set')
+      errors.add(path, 'Required value: either glob or expression must be set')
     }
     if (given.length > 1) {
-      faults.add(path, 'Invalid value: only one of glob and expression may be set')
+      errors.add(path, 'Invalid value: only one of glob and expression may be set')
     }
   },
 )
@@ -90,10 +90,10 @@ const validationConfigurations = object({
 })
 
 /** `Kubernetes` (the default) or `JSON`. Deployments reject the latter: see `JSON_MODE`. */
-export const evaluationMode: Shape<string> = (value, path, faults) => {
-  const mode = text(value, path, faults)
+export const evaluationMode: Shape<string> = (value, path, errors) => {
+  const mode = text(value, path, errors)
   if (mode === undefined || ['', 'Kubernetes', 'JSON'].includes(mode)) return mode
-  return faults.add(path, unsupportedValue(mode, ['Kubernetes', 'JSON']), 'POLICY_UNSUPPORTED')
+  return errors.add(path, unsupportedValue(mode, ['Kubernetes', 'JSON']), 'POLICY_UNSUPPORTED')
 }
 
 /** Why evaluation mode JSON is refused in a deployment. */
@@ -179,22 +179,22 @@ export function documentOf<M, S>(metadata: Shape<M>, spec: Shape<S>) {
 
 /**
  * Validates a policy against the schema of Kyverno's CRD. Returns the document with its defaults,
- * or undefined after adding every fault to `faults`. Expressions and keys are not checked here.
+ * or undefined after adding every error to `errors`. Expressions and keys are not checked here.
  */
 export function readPolicy(
   value: unknown,
   path: Path,
-  faults: Faults,
+  errors: Diagnostics,
   kind: PolicyKind = 'ImageValidatingPolicy',
   { defaultNamespace, jsonMode = false }: LoadOptions = {},
 ): PolicyDocument | undefined {
   const isJson = isJsonMode(value)
   if (isJson && !jsonMode) {
-    faults.add([...path, 'spec', 'evaluation', 'mode'], JSON_MODE, 'POLICY_UNSUPPORTED')
+    errors.add([...path, 'spec', 'evaluation', 'mode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
   const metadata: Shape<{ name: string; namespace?: string | undefined }> =
     kind === 'ImageValidatingPolicy' ? clusterMetadata : namespacedMetadata(kind, defaultNamespace)
-  const read = documentOf(metadata, isJson && jsonMode ? jsonSpec : spec)(value, path, faults)
+  const read = documentOf(metadata, isJson && jsonMode ? jsonSpec : spec)(value, path, errors)
   if (read === undefined) return undefined
   const { name, namespace } = read.metadata
   const { validationActions, ...fields } = read.spec

@@ -1,14 +1,14 @@
 import { didYouMean } from '../../edit-distance.ts'
 import { isRecord } from '../../json.ts'
-import { MAX_FAULTS } from '../../limits/review.ts'
-import type { PolicyFault } from '../types.ts'
+import { MAX_ERRORS } from '../../limits/review.ts'
+import type { PolicyError } from '../types.ts'
 
 /** Keys and indices from the root of a document to a value. */
 export type Path = readonly (string | number)[]
 
 /** One thing wrong with a document, before it has a file and a line. */
-export interface DocumentFault {
-  code: PolicyFault['code']
+export interface DocumentError {
+  code: PolicyError['code']
   path: Path
   message: string
   /** Point at the key instead of its value: the key itself is what is wrong. */
@@ -17,34 +17,34 @@ export interface DocumentFault {
   offset?: number
 }
 
-/** Collects all faults of a document, to be fixed in one go. Past `MAX_FAULTS` it only counts. */
-export class Faults {
-  readonly found: DocumentFault[] = []
+/** Collects all errors of a document, to be fixed in one go. Past `MAX_ERRORS` it only counts. */
+export class Diagnostics {
+  readonly found: DocumentError[] = []
   count = 0
 
-  report(fault: DocumentFault): void {
+  report(error: DocumentError): void {
     this.count++
-    if (this.found.length < MAX_FAULTS) this.found.push(fault)
+    if (this.found.length < MAX_ERRORS) this.found.push(error)
   }
 
-  add(path: Path, message: string, code: PolicyFault['code'] = 'POLICY_INVALID'): undefined {
+  add(path: Path, message: string, code: PolicyError['code'] = 'POLICY_INVALID'): undefined {
     this.report({ code, path, message })
     return undefined
   }
 
   unknownField(path: Path, known: readonly string[]): void {
     const name = String(path.at(-1))
-    const hint = this.count < MAX_FAULTS ? didYouMean(name, known) : ''
+    const hint = this.count < MAX_ERRORS ? didYouMean(name, known) : ''
     const message = `unknown field ${JSON.stringify(name)}${hint}`
     this.report({ code: 'POLICY_INVALID', path, message, at: 'key' })
   }
 }
 
 /**
- * Reads one kind of value: the value with its defaults, or undefined after adding to `faults`. Shapes work like a
+ * Reads one kind of value: the value with its defaults, or undefined after adding to `errors`. Shapes work like a
  * structural schema of Kubernetes: null counts as absent, unknown fields are refused, and wording is the API server's.
  */
-export type Shape<T> = (value: unknown, path: Path, faults: Faults) => T | undefined
+export type Shape<T> = (value: unknown, path: Path, errors: Diagnostics) => T | undefined
 
 /** `spec.validations[0].expression`; keys that are not plain words are bracketed and quoted. */
 export function formatPath(path: Path): string {
@@ -56,46 +56,46 @@ export function formatPath(path: Path): string {
 }
 
 /** Any string. */
-export const text: Shape<string> = (value, path, faults) =>
-  typeof value === 'string' ? value : wrongType(value, 'string', path, faults)
+export const text: Shape<string> = (value, path, errors) =>
+  typeof value === 'string' ? value : wrongType(value, 'string', path, errors)
 
 /** A non-blank string. Reports `Required value` otherwise. */
-export const nonBlank: Shape<string> = (value, path, faults) => {
-  const string = text(value, path, faults)
-  return string?.trim() === '' ? faults.add(path, 'Required value') : string
+export const nonBlank: Shape<string> = (value, path, errors) => {
+  const string = text(value, path, errors)
+  return string?.trim() === '' ? errors.add(path, 'Required value') : string
 }
 
 /** The source of a CEL expression. It is compiled later. */
-export const expression: Shape<string> = (value, path, faults) => {
-  const source = text(value, path, faults)
+export const expression: Shape<string> = (value, path, errors) => {
+  const source = text(value, path, errors)
   return source?.trim() === ''
-    ? faults.add(path, 'Required value: expression is not specified')
+    ? errors.add(path, 'Required value: expression is not specified')
     : source
 }
 
 /** true or false. */
-export const flag: Shape<boolean> = (value, path, faults) =>
-  typeof value === 'boolean' ? value : wrongType(value, 'boolean', path, faults)
+export const flag: Shape<boolean> = (value, path, errors) =>
+  typeof value === 'boolean' ? value : wrongType(value, 'boolean', path, errors)
 
 /** An integer between two bounds, both included. */
 export function integer(least: number, most: number): Shape<number> {
-  return (value, path, faults) => {
+  return (value, path, errors) => {
     if (typeof value !== 'number' || !Number.isInteger(value)) {
-      return wrongType(value, 'integer', path, faults)
+      return wrongType(value, 'integer', path, errors)
     }
     return value >= least && value <= most
       ? value
-      : faults.add(path, `Invalid value: ${value}: must be between ${least} and ${most}`)
+      : errors.add(path, `Invalid value: ${value}: must be between ${least} and ${most}`)
   }
 }
 
 /** One of these strings. */
 export function oneOf<const T extends string>(...members: readonly T[]): Shape<T> {
-  return (value, path, faults) => {
-    const string = text(value, path, faults)
+  return (value, path, errors) => {
+    const string = text(value, path, errors)
     if (string === undefined) return undefined
     const found = members.find((member) => member === string)
-    return found ?? faults.add(path, unsupportedValue(string, members))
+    return found ?? errors.add(path, unsupportedValue(string, members))
   }
 }
 
@@ -115,23 +115,23 @@ export interface ListOptions<T> {
 
 /** A list whose items all have one shape. */
 export function listOf<T>(item: Shape<T>, options: ListOptions<T> = {}): Shape<T[]> {
-  return (value, path, faults) => {
-    if (!Array.isArray(value)) return wrongType(value, 'array', path, faults)
+  return (value, path, errors) => {
+    if (!Array.isArray(value)) return wrongType(value, 'array', path, errors)
     const { most } = options
     if (most !== undefined && value.length > most) {
-      return faults.add(path, `Too many: ${value.length}: must have at most ${most} items`)
+      return errors.add(path, `Too many: ${value.length}: must have at most ${most} items`)
     }
     const seen = new Set<string>()
     const items: T[] = []
     value.forEach((element, index) => {
-      const read = item(element, [...path, index], faults)
+      const read = item(element, [...path, index], errors)
       if (read === undefined) return
       items.push(read)
       const key = options.unique?.(read)
       if (key === undefined) return
       if (seen.has(key)) {
         const field = options.uniqueField === undefined ? [] : [options.uniqueField]
-        faults.add([...path, index, ...field], `Duplicate value: ${JSON.stringify(key)}`)
+        errors.add([...path, index, ...field], `Duplicate value: ${JSON.stringify(key)}`)
       }
       seen.add(key)
     })
@@ -141,11 +141,11 @@ export function listOf<T>(item: Shape<T>, options: ListOptions<T> = {}): Shape<T
 
 /** Any keys, all values of one shape. */
 export function mapOf<T>(item: Shape<T>): Shape<Record<string, T>> {
-  return (value, path, faults) => {
-    if (!isRecord(value)) return wrongType(value, 'object', path, faults)
+  return (value, path, errors) => {
+    if (!isRecord(value)) return wrongType(value, 'object', path, errors)
     const map: Record<string, T> = Object.create(null)
     for (const [key, element] of Object.entries(value)) {
-      const read = item(element, [...path, key], faults)
+      const read = item(element, [...path, key], errors)
       if (read !== undefined) map[key] = read
     }
     return map
@@ -189,38 +189,43 @@ type Optional<F extends Fields> = {
 export type ObjectOf<F extends Fields> = Required<F> & Optional<F>
 
 /** A cross-field check. It gets the raw fields, so it runs even if one of them is invalid. */
-export type Rule = (fields: Record<string, unknown>, path: Path, faults: Faults) => void
+export type Rule = (fields: Record<string, unknown>, path: Path, errors: Diagnostics) => void
 
 /** An object with these fields. Any other field is reported as unknown. */
 export function object<F extends Fields>(fields: F, rule?: Rule): Shape<ObjectOf<F>> {
-  return (value, path, faults) => {
-    if (!isRecord(value)) return wrongType(value, 'object', path, faults)
-    const before = faults.count
-    rule?.(value, path, faults)
+  return (value, path, errors) => {
+    if (!isRecord(value)) return wrongType(value, 'object', path, errors)
+    const before = errors.count
+    rule?.(value, path, errors)
     for (const name of Object.keys(value)) {
-      if (!Object.hasOwn(fields, name)) faults.unknownField([...path, name], Object.keys(fields))
+      if (!Object.hasOwn(fields, name)) errors.unknownField([...path, name], Object.keys(fields))
     }
     const read: Record<string, unknown> = {}
     for (const [name, field] of Object.entries(fields)) {
-      const found = readField(own(value, name), field, [...path, name], faults)
+      const found = readField(own(value, name), field, [...path, name], errors)
       if (found !== undefined) read[name] = found
     }
-    // Every field that is missing or wrong added a fault, so without one the object has all of them.
-    return faults.count > before ? undefined : (read as ObjectOf<F>)
+    // Every field that is missing or wrong added an error, so without one the object has all of them.
+    return errors.count > before ? undefined : (read as ObjectOf<F>)
   }
 }
 
-function readField(value: unknown, field: Field<unknown>, path: Path, faults: Faults): unknown {
-  if (value !== undefined && value !== null) return field.shape(value, path, faults)
+function readField(
+  value: unknown,
+  field: Field<unknown>,
+  path: Path,
+  errors: Diagnostics,
+): unknown {
+  if (value !== undefined && value !== null) return field.shape(value, path, errors)
   if (field.fallback !== undefined) return field.fallback()
   if (!field.required) return undefined
-  return faults.add(path, `Required value${field.detail === undefined ? '' : `: ${field.detail}`}`)
+  return errors.add(path, `Required value${field.detail === undefined ? '' : `: ${field.detail}`}`)
 }
 
 /** An unsupported field. An empty list, object or string is tolerated. */
 export function refused(reason: string): Shape<never> {
-  return (value, path, faults) =>
-    isEmpty(value) ? undefined : faults.add(path, reason, 'POLICY_UNSUPPORTED')
+  return (value, path, errors) =>
+    isEmpty(value) ? undefined : errors.add(path, reason, 'POLICY_UNSUPPORTED')
 }
 
 /** Anything at all: a field that is known but that no verdict depends on. */
@@ -229,11 +234,11 @@ export const anything: Shape<unknown> = (value) => value
 /** Adds a check across a list's valid items. `count` includes the invalid ones. */
 export function listRule<T>(
   shape: Shape<T[]>,
-  rule: (items: T[], path: Path, faults: Faults, count: number) => void,
+  rule: (items: T[], path: Path, errors: Diagnostics, count: number) => void,
 ): Shape<T[]> {
-  return (value, path, faults) => {
-    const items = shape(value, path, faults)
-    if (items !== undefined && Array.isArray(value)) rule(items, path, faults, value.length)
+  return (value, path, errors) => {
+    const items = shape(value, path, errors)
+    if (items !== undefined && Array.isArray(value)) rule(items, path, errors, value.length)
     return items
   }
 }
@@ -252,10 +257,10 @@ export function isPresent(fields: Record<string, unknown>, name: string): boolea
 /** Requires exactly one of these fields, which determines the kind of the object. */
 export function oneKind(...kinds: readonly string[]): Rule {
   const all = kinds.join(', ')
-  return (fields, path, faults) => {
+  return (fields, path, errors) => {
     const given = kinds.filter((kind) => isPresent(fields, kind))
-    if (given.length === 0) faults.add(path, `Required value: one of ${all} must be set`)
-    if (given.length > 1) faults.add(path, `Invalid value: only one of ${all} may be set`)
+    if (given.length === 0) errors.add(path, `Required value: one of ${all} must be set`)
+    if (given.length > 1) errors.add(path, `Invalid value: only one of ${all} may be set`)
   }
 }
 
@@ -269,8 +274,8 @@ function isEmpty(value: unknown): boolean {
   return value === '' || (isRecord(value) && Object.keys(value).length === 0)
 }
 
-function wrongType(value: unknown, expected: string, path: Path, faults: Faults): undefined {
-  return faults.add(
+function wrongType(value: unknown, expected: string, path: Path, errors: Diagnostics): undefined {
+  return errors.add(
     path,
     `Invalid value: ${JSON.stringify(typeName(value))}: must be of type ${expected}`,
   )
@@ -284,6 +289,6 @@ function typeName(value: unknown): string {
 }
 
 /** Adds a warning, with code `POLICY_NOTE`. */
-export function addNote(notes: Faults, path: Path, message: string): void {
+export function addNote(notes: Diagnostics, path: Path, message: string): void {
   notes.add(path, message, 'POLICY_NOTE')
 }

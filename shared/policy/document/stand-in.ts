@@ -19,7 +19,7 @@ const TRUSTED_ROOT = JSON.stringify({
 })
 
 /**
- * Stands in for countersign.yaml, so that a good policy shows no fault for want of one. Only for
+ * Stands in for countersign.yaml, so that a good policy shows no error for want of one. Only for
  * callers that verify no signature, so that none of these values reaches a verdict.
  */
 export const STAND_IN_SETTINGS: LoadOptions = {

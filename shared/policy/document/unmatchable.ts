@@ -2,19 +2,19 @@ import type { CheckedExpression } from '../../cel/types.ts'
 import { NAMESPACE_NAME_LABEL } from '../selector.ts'
 import type { LabelSelector, MatchConstraints, ResourceRule } from '../types.ts'
 import type { PolicyDocument } from './schema.ts'
-import { type Faults, formatPath, type Path } from './shape.ts'
+import { type Diagnostics, formatPath, type Path } from './shape.ts'
 
 const SWITCH = 'to switch a policy off, write evaluation.admission.enabled: false'
 
-/** Adds a fault for each reason why a policy can never match, and so would protect nothing. */
-export function addUnmatchableFaults(
+/** Adds an error for each reason why a policy can never match, and so would protect nothing. */
+export function addUnmatchableErrors(
   { spec, namespace }: PolicyDocument,
   compiled: ReadonlyMap<string, CheckedExpression>,
   path: Path,
-  faults: Faults,
+  errors: Diagnostics,
 ): void {
   const never = (at: Path, reason: string) =>
-    faults.add([...path, ...at], `Invalid value: the policy can never match: ${reason}; ${SWITCH}`)
+    errors.add([...path, ...at], `Invalid value: the policy can never match: ${reason}; ${SWITCH}`)
   const isFalse = (...at: (string | number)[]) => {
     const ast = compiled.get(formatPath([...path, ...at]))?.ast
     return ast?.k === 'const' && 'bool' in ast.value && !ast.value.bool

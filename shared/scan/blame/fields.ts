@@ -5,18 +5,18 @@ import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts
 import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
 import {
-  MAX_FAULTY_FIELDS,
+  MAX_FAILING_FIELDS,
   MAX_FOOTPRINT_MARKS,
   MAX_FOOTPRINT_TEXT,
   MAX_REMEMBERED_BLAMES,
 } from '../../limits/blame.ts'
 import { Branches } from '../branches.ts'
-import type { FaultyField } from '../report.ts'
+import type { FailingField } from '../report.ts'
 import { ranked } from './demands.ts'
+import { FieldEvaluator, type FieldEvaluatorSetup } from './evaluator.ts'
 import { explain } from './explain.ts'
 import { isHarmless, withFix } from './fixes.ts'
 import { type Footprint, footprintOf } from './footprint.ts'
-import { FieldInquiry, type InquirySetup } from './inquiry.ts'
 import { lacksKey } from './predicates.ts'
 import { PolicyTerms, READS, type Term } from './terms.ts'
 
@@ -31,7 +31,7 @@ interface FailedValidation {
 
 /** What is worked out once for a validation, when it first fails. */
 interface BlamePlan {
-  setup: InquirySetup
+  setup: FieldEvaluatorSetup
   term: Term
   footprint: Footprint | undefined
   answers: Answers
@@ -40,17 +40,17 @@ interface BlamePlan {
 
 /** Explanations by kind, by parameter object, and then by what the validation reads of the object. */
 class Answers extends Branches<unknown, Answers> {
-  fields: readonly FaultyField[] | undefined
+  fields: readonly FailingField[] | undefined
 }
 
-const setups = new WeakMap<PolicyPrograms, InquirySetup & { terms: PolicyTerms }>()
+const setups = new WeakMap<PolicyPrograms, FieldEvaluatorSetup & { terms: PolicyTerms }>()
 const plans = new WeakMap<AdmissionExpression, BlamePlan>()
 
 /**
  * The fields of the request's object that make a validation fail, most relevant first. If all of
  * them have a fix, the validation holds once those are applied.
  */
-export function faultyFields(failed: FailedValidation): FaultyField[] {
+export function findFailingFields(failed: FailedValidation): FailingField[] {
   const { programs, index, input } = failed
   const { object } = input.request
   const validation = programs.validations[index]
@@ -92,7 +92,7 @@ function rememberedFields(
   plan: BlamePlan,
   failed: FailedValidation,
   object: JsonObject,
-): readonly FaultyField[] {
+): readonly FailingField[] {
   const { matched, params } = failed.input
   const marks: unknown[] = [matched.kind, plan.term.reads & READS.params && params]
   plan.footprint?.addMarks(object, marks)
@@ -118,19 +118,19 @@ function fieldsFor(
   { setup, term }: BlamePlan,
   { input, context }: FailedValidation,
   object: JsonObject,
-): FaultyField[] {
+): FailingField[] {
   const host = context && term.reads & READS.authorizer ? authorizerHost(context) : undefined
-  const inquiry = new FieldInquiry(setup, input, host)
-  const demands = ranked(inquiry.explain(term, true)?.demands ?? [])
+  const evaluator = new FieldEvaluator(setup, input, host)
+  const demands = ranked(evaluator.explain(term, true)?.demands ?? [])
   // If a key is missing, say in the params, a field that is set may be right as it is.
   const overwrites = demands.some(({ field, fix }) => fix && field.value !== undefined)
-  const isSure = !(overwrites && lacksKey(inquiry.evaluate(term))) && !inquiry.isExhausted
-  const fields: FaultyField[] = []
+  const isSure = !(overwrites && lacksKey(evaluator.evaluate(term))) && !evaluator.isExhausted
+  const fields: FailingField[] = []
   let fixed = object
   for (const { field, fix } of demands) {
     const { path, value } = field
     // A list that is cut short must not look as if its fixes were all that it takes.
-    const isCut = fields.length === MAX_FAULTY_FIELDS - 1 && demands.length > MAX_FAULTY_FIELDS
+    const isCut = fields.length === MAX_FAILING_FIELDS - 1 && demands.length > MAX_FAILING_FIELDS
     const isOffered = fix && isSure && !isCut && isHarmless(object, path, value, fix)
     const next = isOffered && withFix(input.matched.kind, fixed, path, fix)
     fields.push(next ? { path, fix } : { path })
@@ -138,7 +138,7 @@ function fieldsFor(
     if (isCut) break
   }
   if (fixed === object) return fields
-  const after = new FieldInquiry(
+  const after = new FieldEvaluator(
     setup,
     { ...input, request: { ...input.request, object: fixed } },
     host,
@@ -147,7 +147,7 @@ function fieldsFor(
 }
 
 /** True if the validation now holds, or fails only over fields that were not fixed. */
-function doFixesWork(after: FieldInquiry, term: Term, fields: readonly FaultyField[]): boolean {
+function doFixesWork(after: FieldEvaluator, term: Term, fields: readonly FailingField[]): boolean {
   if (fields.every(({ fix }) => fix)) return after.evaluate(term) === true
   const left = after.explain(term, true)?.demands ?? []
   const fixed = fields

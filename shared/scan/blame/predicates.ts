@@ -2,7 +2,7 @@ import { BINARY } from '../../cel/run/call.ts'
 import { equals } from '../../cel/run/equality.ts'
 import { CelError, type CelResult, isMap, Optional } from '../../cel/values.ts'
 import { allOf, BLOCKED, blameOn, undecided } from './demands.ts'
-import type { FieldInquiry } from './inquiry.ts'
+import type { FieldEvaluator } from './evaluator.ts'
 import {
   type Blame,
   fieldsOf,
@@ -25,7 +25,7 @@ const MAPS = new Set<unknown>(
 
 /** Blames a condition that is not made of others, and whose `result` is not the wanted one. */
 export function blameTest(
-  inquiry: FieldInquiry,
+  evaluator: FieldEvaluator,
   term: Term,
   wanted: boolean,
   result: CelResult,
@@ -33,22 +33,23 @@ export function blameTest(
   const { form } = term
   switch (form.type) {
     case 'has':
-      return presence(originUnder(originOf(inquiry, form.of), form.key), wanted)
+      return presence(originUnder(originOf(evaluator, form.of), form.key), wanted)
     case 'hasValue':
-      return presence(originOf(inquiry, form.of), wanted)
+      return presence(originOf(evaluator, form.of), wanted)
     case 'in':
       return (
-        membership(inquiry, form.left, form.right, wanted) ??
-        blameValue(computed(inquiry, term), wanted, result)
+        membership(evaluator, form.left, form.right, wanted) ??
+        blameValue(computed(evaluator, term), wanted, result)
       )
     case 'compare': {
       const isPositive = wanted !== (form.operator === '_!=_')
       return (
-        comparison(inquiry, form, wanted) ?? blameValue(computed(inquiry, term), isPositive, result)
+        comparison(evaluator, form, wanted) ??
+        blameValue(computed(evaluator, term), isPositive, result)
       )
     }
     default: {
-      const origin = originOf(inquiry, term)
+      const origin = originOf(evaluator, term)
       return assignment(origin, wanted) ?? blameValue(origin, wanted, result)
     }
   }
@@ -88,38 +89,39 @@ function assignment(origin: ValueOrigin, value: CelResult | undefined): Blame | 
 }
 
 function comparison(
-  inquiry: FieldInquiry,
+  evaluator: FieldEvaluator,
   { operator, left, right }: Comparison,
   wanted: boolean,
 ): Blame | undefined {
   const [subject, standard] = left.reads & READS.fields ? [left, right] : [right, left]
   if (standard.reads & READS.fields) return undefined
-  const given = inquiry.evaluate(standard)
+  const given = evaluator.evaluate(standard)
   if (given instanceof CelError) return BLOCKED
   const order = BINARY[operator]
   const mustEqual = order === undefined && wanted === (operator === '_==_')
   const { form } = resolved(subject)
   if (form.type === 'size' && typeof given === 'number') {
-    return count(originOf(inquiry, form.of), given, (size) => {
+    return count(originOf(evaluator, form.of), given, (size) => {
       if (order === undefined) return (size === given) === mustEqual
       return (subject === left ? order(size, given) : order(given, size)) === wanted
     })
   }
-  if (order !== undefined || !inquiry.isPrescribed(standard)) return undefined
-  if (typeof given === 'boolean') return inquiry.explain(subject, given === mustEqual)
+  if (order !== undefined || !evaluator.isPrescribed(standard)) return undefined
+  if (typeof given === 'boolean') return evaluator.explain(subject, given === mustEqual)
   if (Array.isArray(given) && given.length === 0) {
-    return count(originOf(inquiry, subject), 0, (size) => (size === 0) === mustEqual)
+    return count(originOf(evaluator, subject), 0, (size) => (size === 0) === mustEqual)
   }
   const value = given instanceof Optional ? given.value : given
-  if (typeof value === 'boolean') return assignment(originOf(inquiry, subject), value === mustEqual)
-  return mustEqual ? assignment(originOf(inquiry, subject), value) : undefined
+  if (typeof value === 'boolean')
+    return assignment(originOf(evaluator, subject), value === mustEqual)
+  return mustEqual ? assignment(originOf(evaluator, subject), value) : undefined
 }
 
 function resolved(term: Term): Term {
   return term.form.type === 'variable' ? resolved(term.form.of) : term
 }
 
-/** A filtered list that is too long is the fault of its items; any other, of the list. */
+/** A filtered list that is too long is the error of its items; any other, of the list. */
 function count(
   list: ValueOrigin,
   bound: number,
@@ -135,20 +137,20 @@ function count(
 }
 
 function membership(
-  inquiry: FieldInquiry,
+  evaluator: FieldEvaluator,
   member: Term,
   holder: Term,
   wanted: boolean,
 ): Blame | undefined {
-  const all = inquiry.evaluate(holder)
-  const own = originOf(inquiry, member)
+  const all = evaluator.evaluate(holder)
+  const own = originOf(evaluator, member)
   if ((holder.reads & READS.fields) === 0) {
     const isOnlyChoice = wanted && Array.isArray(all) && all.length === 1
-    return isOnlyChoice && inquiry.isPrescribed(holder) ? assignment(own, all[0]) : undefined
+    return isOnlyChoice && evaluator.isPrescribed(holder) ? assignment(own, all[0]) : undefined
   }
-  const value = inquiry.evaluate(member)
+  const value = evaluator.evaluate(member)
   if (value instanceof CelError) return undefined
-  const origin = originOf(inquiry, holder)
+  const origin = originOf(evaluator, holder)
   if (Array.isArray(all)) {
     const sources = sourcesOf(origin)
     if (wanted)

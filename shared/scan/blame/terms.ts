@@ -78,7 +78,7 @@ export class PolicyTerms {
 
   /** Undefined for an expression that does not compile, and for a variable within itself. */
   of(expression: AdmissionExpression | undefined): Term | undefined {
-    if (expression === undefined || 'fault' in expression.program) return undefined
+    if (expression === undefined || 'error' in expression.program) return undefined
     if (!this.#known.has(expression)) {
       this.#known.set(expression, undefined)
       const copy: Node = JSON.parse(JSON.stringify(expression.program.checked.ast))

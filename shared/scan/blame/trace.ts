@@ -1,6 +1,6 @@
 import { CelError, type CelResult, Optional } from '../../cel/values.ts'
 import { oneOf } from './alternatives.ts'
-import type { FieldInquiry } from './inquiry.ts'
+import type { FieldEvaluator } from './evaluator.ts'
 import {
   type Blame,
   derivedFrom,
@@ -17,77 +17,77 @@ import {
 import { type LoopForm, READS, type Term, type TermForm } from './terms.ts'
 
 /** Where in the object the value of a term comes from, or would if the field were set. */
-export function originOf(inquiry: FieldInquiry, term: Term): ValueOrigin {
-  if ((term.reads & READS.fields) === 0 || !inquiry.spend(1)) return NO_ORIGIN
+export function originOf(evaluator: FieldEvaluator, term: Term): ValueOrigin {
+  if ((term.reads & READS.fields) === 0 || !evaluator.spend(1)) return NO_ORIGIN
   const { form } = term
   switch (form.type) {
     case 'select':
     case 'has': {
-      const origin = originUnder(originOf(inquiry, form.of), form.key)
+      const origin = originUnder(originOf(evaluator, form.of), form.key)
       return form.type === 'has' ? derivedFrom(fieldsOf(origin)) : origin
     }
     case 'object':
-      return inquiry.root
+      return evaluator.root
     case 'local':
-      return inquiry.origins.get(form.name) ?? NO_ORIGIN
+      return evaluator.origins.get(form.name) ?? NO_ORIGIN
     case 'variable': {
-      const origin = inquiry.origins.get(form.of) ?? originOf(inquiry, form.of)
-      inquiry.origins.set(form.of, origin)
+      const origin = evaluator.origins.get(form.of) ?? originOf(evaluator, form.of)
+      evaluator.origins.set(form.of, origin)
       return origin
     }
     case 'same':
-      return originOf(inquiry, form.of)
+      return originOf(evaluator, form.of)
     case 'bind':
-      inquiry.bind(form.name, inquiry.evaluate(form.value), originOf(inquiry, form.value))
-      return originOf(inquiry, form.body)
+      evaluator.bind(form.name, evaluator.evaluate(form.value), originOf(evaluator, form.value))
+      return originOf(evaluator, form.body)
     case 'index':
-      if ((form.left.reads & READS.fields) === 0) return computed(inquiry, term)
-      return originUnder(originOf(inquiry, form.left), inquiry.evaluate(form.right))
+      if ((form.left.reads & READS.fields) === 0) return computed(evaluator, term)
+      return originUnder(originOf(evaluator, form.left), evaluator.evaluate(form.right))
     case 'choice':
-      return chosen(inquiry, form)
+      return chosen(evaluator, form)
     case 'fallback': {
-      const value = inquiry.evaluate(form.left)
-      const first = originOf(inquiry, form.left)
+      const value = evaluator.evaluate(form.left)
+      const first = originOf(evaluator, form.left)
       const isEmpty = value instanceof Optional && value.value === undefined
-      return isEmpty ? defaulted(first, originOf(inquiry, form.right)) : first
+      return isEmpty ? defaulted(first, originOf(evaluator, form.right)) : first
     }
     case 'list': {
-      const items = term.operands.map((each) => itemOf(originOf(inquiry, each)))
+      const items = term.operands.map((each) => itemOf(originOf(evaluator, each)))
       return { type: 'list', items, sources: [] }
     }
     case 'add':
       return joined(
-        inquiry,
-        term.operands.map((each) => [inquiry.evaluate(each), originOf(inquiry, each)]),
+        evaluator,
+        term.operands.map((each) => [evaluator.evaluate(each), originOf(evaluator, each)]),
       )
     case 'flatten': {
-      const lists = inquiry.evaluate(form.of)
-      const origin = originOf(inquiry, form.of)
+      const lists = evaluator.evaluate(form.of)
+      const origin = originOf(evaluator, form.of)
       if (!Array.isArray(lists) || lists.length === 0) return origin
       return joined(
-        inquiry,
+        evaluator,
         lists.map((list, index) => [list, originUnder(origin, index)]),
       )
     }
     case 'collect':
-      return collected(inquiry, form)
+      return collected(evaluator, form)
     case 'size':
-      return derivedFrom(sourcesOf(originOf(inquiry, form.of)))
+      return derivedFrom(sourcesOf(originOf(evaluator, form.of)))
     case 'and':
     case 'or':
     case 'in':
     case 'all':
     case 'exists':
     case 'one':
-      return derivedFrom(blamedBy(inquiry.explain(term, inquiry.evaluate(term) !== true)))
+      return derivedFrom(blamedBy(evaluator.explain(term, evaluator.evaluate(term) !== true)))
     default:
-      return computed(inquiry, term)
+      return computed(evaluator, term)
   }
 }
 
 /** Some function of the term's operands. */
-export function computed(inquiry: FieldInquiry, { operands }: Term): ValueOrigin {
-  return derivedFrom(fieldsOfAll(operands.map((each) => originOf(inquiry, each))))
+export function computed(evaluator: FieldEvaluator, { operands }: Term): ValueOrigin {
+  return derivedFrom(fieldsOfAll(operands.map((each) => originOf(evaluator, each))))
 }
 
 function blamedBy(blame: Blame | undefined): TracedField[] {
@@ -98,14 +98,17 @@ function itemOf(origin: ValueOrigin, exclusion?: Blame): TracedItem {
   return { origin, exclusion }
 }
 
-function chosen(inquiry: FieldInquiry, form: Extract<TermForm, { type: 'choice' }>): ValueOrigin {
+function chosen(
+  evaluator: FieldEvaluator,
+  form: Extract<TermForm, { type: 'choice' }>,
+): ValueOrigin {
   const { condition, ifTrue, ifFalse } = form
-  const value = inquiry.evaluate(condition)
-  if (typeof value !== 'boolean') return originOf(inquiry, condition)
-  const taken = originOf(inquiry, value ? ifTrue : ifFalse)
+  const value = evaluator.evaluate(condition)
+  if (typeof value !== 'boolean') return originOf(evaluator, condition)
+  const taken = originOf(evaluator, value ? ifTrue : ifFalse)
   if ((condition.reads & READS.fields) === 0 || isSupplied(taken)) return taken
-  const tested = fieldsOf(originOf(inquiry, condition))
-  const other = originOf(inquiry, value ? ifFalse : ifTrue)
+  const tested = fieldsOf(originOf(evaluator, condition))
+  const other = originOf(evaluator, value ? ifFalse : ifTrue)
   // `has(x) ? x : y` is a default for x.
   const isDefault = fieldsOf(other).some((field) =>
     tested.some((each) => isUnset(each) && field.isWithin(each)),
@@ -125,14 +128,17 @@ function defaulted(unset: ValueOrigin, fallback: ValueOrigin): ValueOrigin {
 }
 
 /** Lists, one after the other. Strings and numbers only pass on their fields. */
-function joined(inquiry: FieldInquiry, parts: readonly [CelResult, ValueOrigin][]): ValueOrigin {
+function joined(
+  evaluator: FieldEvaluator,
+  parts: readonly [CelResult, ValueOrigin][],
+): ValueOrigin {
   const items: TracedItem[] = []
   const sources: TracedField[] = []
   for (const [list, origin] of parts) {
     if (list instanceof CelError) return derivedFrom(fieldsOf(origin))
     if (!Array.isArray(list)) return derivedFrom(fieldsOfAll(parts.map((part) => part[1])))
     const more = sourcesOf(origin)
-    if (!inquiry.spend(list.length + more.length)) return NO_ORIGIN
+    if (!evaluator.spend(list.length + more.length)) return NO_ORIGIN
     for (const source of more) sources.push(source)
     for (let i = 0; i < list.length; i++)
       items.push(itemOf(originUnder(origin, i), exclusionAt(origin, i)))
@@ -145,19 +151,19 @@ function exclusionAt(list: ValueOrigin, key: CelResult): Blame | undefined {
 }
 
 /** The items that a loop's predicate selects, or else the fields on which the loop ends in an error. */
-export function collected(inquiry: FieldInquiry, loop: LoopForm): ValueOrigin {
+export function collected(evaluator: FieldEvaluator, loop: LoopForm): ValueOrigin {
   const { predicate, element } = loop
-  const range = inquiry.evaluate(loop.range)
-  const origin = originOf(inquiry, loop.range)
+  const range = evaluator.evaluate(loop.range)
+  const origin = originOf(evaluator, loop.range)
   if (range instanceof CelError) return derivedFrom(fieldsOf(origin))
   const items: TracedItem[] = []
   const broken: ValueOrigin[] = []
-  inquiry.each(loop, range, origin, (key) => {
-    const isKept = predicate ? inquiry.evaluate(predicate) : true
+  evaluator.each(loop, range, origin, (key) => {
+    const isKept = predicate ? evaluator.evaluate(predicate) : true
     if (isKept === false) return true
-    const own = predicate && inquiry.explain(predicate, false)
+    const own = predicate && evaluator.explain(predicate, false)
     const earlier = exclusionAt(origin, key)
-    const item = element ? originOf(inquiry, element) : originUnder(origin, key)
+    const item = element ? originOf(evaluator, element) : originUnder(origin, key)
     if (isKept !== true) broken.push(derivedFrom(blamedBy(own)))
     else items.push(itemOf(item, own && earlier ? oneOf([earlier, own]) : (own ?? earlier)))
     return true

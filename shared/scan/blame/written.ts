@@ -8,7 +8,7 @@ import {
   type JsonValue,
   stringifyJson,
 } from '../../json.ts'
-import type { FaultyField } from '../report.ts'
+import type { FailingField } from '../report.ts'
 import { valueUnder } from './origin.ts'
 
 type Held = JsonValue | undefined
@@ -30,14 +30,14 @@ const FILLED_FROM = new Map<string | number, string>([
  * without a sure counterpart becomes its nearest parent, and loses its fix.
  */
 export function asWritten(
-  fields: readonly FaultyField[],
+  fields: readonly FailingField[],
   seen: JsonObject,
   written: JsonObject,
-): readonly FaultyField[] {
+): readonly FailingField[] {
   if (seen === written || fields.every((field) => writtenField(field, seen, written) === field))
     return fields
-  const exact = new Map<string, FaultyField>()
-  const parents = new Map<string, FaultyField>()
+  const exact = new Map<string, FailingField>()
+  const parents = new Map<string, FailingField>()
   for (const field of fields) {
     const mapped = writtenField(field, seen, written)
     const group = mapped.path.length < field.path.length ? parents : exact
@@ -47,7 +47,7 @@ export function asWritten(
 }
 
 /** The very same field if nothing differs. */
-function writtenField(field: FaultyField, seen: JsonObject, written: JsonObject): FaultyField {
+function writtenField(field: FailingField, seen: JsonObject, written: JsonObject): FailingField {
   if (seen.kind === 'Secret' && field.path[0] === 'data') return secretField(field, written)
   const isConverted = seen.apiVersion !== written.apiVersion && field.path[0] !== 'metadata'
   let { path } = field
@@ -85,7 +85,7 @@ function arrives(written: JsonValue, seen: Held): boolean {
 }
 
 /** `stringData` is merged into `data`, and wins. */
-function secretField({ path }: FaultyField, { data, stringData }: JsonObject): FaultyField {
+function secretField({ path }: FailingField, { data, stringData }: JsonObject): FailingField {
   const [, key] = path
   const isText = key !== undefined && valueUnder(stringData, key) !== undefined
   return { path: isText || (stringData && !data) ? path.with(0, 'stringData') : path }

@@ -2,7 +2,7 @@ import type { ScanInput } from '../input.ts'
 import type { ScanRemarks } from '../remarks.ts'
 import type { ScanPolicy } from '../report.ts'
 
-/** The policies that `only` and `skip` leave. A misspelled name is a fault. */
+/** The policies that `only` and `skip` leave. A misspelled name is an error. */
 export function chosenPolicies(
   policies: readonly ScanPolicy[],
   { only = [], skip = [] }: ScanInput,
@@ -12,7 +12,7 @@ export function chosenPolicies(
     names.some((each) => each === name || each.toLowerCase() === control?.toLowerCase())
   for (const name of [...only, ...skip]) {
     if (policies.some((each) => isNamed(each, [name]))) continue
-    remarks.fault(`no policy has the name or the control id ${JSON.stringify(name)}`)
+    remarks.addError(`no policy has the name or the control id ${JSON.stringify(name)}`)
   }
   const chosen = policies.filter(
     (each) => (only.length === 0 || isNamed(each, only)) && !isNamed(each, skip),

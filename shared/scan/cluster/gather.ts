@@ -21,7 +21,7 @@ export function objectsIn(files: readonly ScanFile[], remarks: ScanRemarks): Inp
   for (const file of files) {
     for (const each of readManifests(file)) {
       if ('object' in each) objects.push(each.input)
-      else remarks.fault(each.message, each.place)
+      else remarks.addError(each.message, each.place)
     }
   }
   return objects

@@ -51,7 +51,7 @@ const CAVEATS = new Map([
   ['ResourceQuota', 'this quota has room for all objects and replicas together'],
 ])
 
-/** Whatever cannot be used is a fault, and the cluster is made of the rest. */
+/** Whatever cannot be used is an error, and the cluster is made of the rest. */
 export async function loadCluster(
   input: ScanInput,
   ports: ScanPorts,
@@ -75,8 +75,8 @@ export async function loadCluster(
     ...withoutNamesakes(held, namespace, remarks),
     ...assumedDefinitions(given, remarks),
   ]
-  const { chain, entries, faults } = await loadUsable({ objects, minor, isComplete })
-  remarks.take({ faults })
+  const { chain, entries, errors } = await loadUsable({ objects, minor, isComplete })
+  remarks.take({ errors })
   for (const each of entries.filter(isAdmissionRule)) checkFields(each, remarks)
   for (const each of given) {
     const caveat = CAVEATS.get(kindOf(each))
@@ -131,7 +131,7 @@ function isOrphan(
     nameOf(other.object) === name && `${kindOf(other)}Binding` === kindOf(each)
   if (isComplete || name === '' || !isAdmissionRule(each) || given.some(isItsPolicy)) return false
   const message = `binding ${nameOf(each.object)} names the policy ${JSON.stringify(name)}, which was not given`
-  remarks.fault(message, each.locate?.('spec.policyName'))
+  remarks.addError(message, each.locate?.('spec.policyName'))
   return true
 }
 
@@ -150,7 +150,7 @@ function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
 function checkFields(input: ClusterEntry, remarks: ScanRemarks): void {
   const { object, locate, unknownFields = [] } = input
   for (const path of unknownFields) {
-    remarks.fault(
+    remarks.addError(
       `${kindOf(input)} ${JSON.stringify(nameOf(object))}: unknown field "${path}"`,
       locate?.(path),
     )

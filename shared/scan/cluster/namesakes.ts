@@ -64,7 +64,7 @@ function agreed([first, ...others]: readonly GivenObject[], remarks: ScanRemarks
   // Overlays often differ in these, and a check that depends on one becomes unknown.
   if (kindOf(first) === 'ServiceAccount')
     remarks.notice('info', message, rival.locate?.('metadata.name'))
-  else remarks.fault(message, rival.locate?.('metadata.name'))
+  else remarks.addError(message, rival.locate?.('metadata.name'))
   return []
 }
 
@@ -77,7 +77,7 @@ function withoutSharedControls(all: GivenObject[], remarks: ScanRemarks): GivenO
     if (!group.some(({ from }) => from === 'libraries')) continue
     for (const rival of rivals) {
       const message = `control ${controlOf(first)} is claimed by both ${nameOf(rival.object)} and ${nameOf(first.object)} at ${whereIs(first)}, so neither is used; --skip one by its name`
-      remarks.fault(message, rival.locate?.('metadata.labels.controlId'))
+      remarks.addError(message, rival.locate?.('metadata.labels.controlId'))
       dropped.add(first).add(rival)
     }
   }

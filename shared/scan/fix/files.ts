@@ -1,4 +1,4 @@
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import { grouped } from '../../grouped.ts'
 import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
@@ -15,9 +15,9 @@ export interface FixedFiles {
   /** `fixed` counts fields. */
   changes: { name: string; before: string; after: string; fixed: number }[]
   /** The fixes that were not applied, and why. Places are those of the fixed files. */
-  left: InputFault[]
+  left: InputError[]
   /** The same, placed in the files as they were given. */
-  leftBefore: InputFault[]
+  leftBefore: InputError[]
   before: ScanReport
   after: ScanReport
 }
@@ -51,11 +51,11 @@ export async function fixFiles(
   })
   const leftIn = (placed: ScanReport) =>
     [...byFile].flatMap(([name, inFile]) => {
-      const faults = inFile.flatMap((repair) => leftOf(repair, after, placed))
+      const errors = inFile.flatMap((repair) => leftOf(repair, after, placed))
       const why = closed.get(name)
-      return why && faults[0]
-        ? { message: `the file is not fixed: ${why}`, place: faults[0].place }
-        : faults
+      return why && errors[0]
+        ? { message: `the file is not fixed: ${why}`, place: errors[0].place }
+        : errors
     })
   return { changes, left: leftIn(after), leftBefore: leftIn(before), before, after }
 }
@@ -79,7 +79,7 @@ function withFiles(input: ScanInput, files: readonly ScanFile[]): ScanInput {
   return { ...input, files, policies }
 }
 
-function leftOf(repair: Repair, after: ScanReport, placed: ScanReport): InputFault[] {
+function leftOf(repair: Repair, after: ScanReport, placed: ScanReport): InputError[] {
   const [object, shown] = [after.objects[repair.index], placed.objects[repair.index]]
   const edits = object ? wantedEdits(object) : []
   if (shown === undefined || edits.length === 0) return []

@@ -7,7 +7,7 @@ import { hasDigest } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { isNewImage } from '../../policy/update/new-images.ts'
-import { type DoubtingLedger, type ImageDoubt, isAboutImage, type Watched } from './doubts.ts'
+import { type ImageDoubt, isAboutImage, type ScanCallCache, type Watched } from './doubts.ts'
 import { withOneImage } from './fields.ts'
 import type { PinnedRequest } from './pinning.ts'
 import { imagesRead, mayCompareDigests, sourceOf } from './sources.ts'
@@ -16,7 +16,7 @@ import type { ImageCheck, ScanRun } from './types.ts'
 /** One call of the validating webhook. */
 export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {
   view: RequestView
-  ledger: DoubtingLedger
+  callCache: ScanCallCache
 }
 
 /** A policy that matches, with its exceptions for single images. */
@@ -28,11 +28,11 @@ export interface AppliedImagePolicy {
 /** Has the engine evaluate one policy. */
 export function evaluated(
   { prepared, exemption }: AppliedImagePolicy,
-  { view, ledger, inquiry }: Examination,
+  { view, callCache, resolver }: Examination,
 ): Promise<Watched<Finding>> {
   const exemptions = new Map(exemption && [[prepared, exemption]])
-  return ledger.watch(async () => {
-    const [finding] = await evaluateAll([prepared], view, { ledger, inquiry, exemptions })
+  return callCache.watch(async () => {
+    const [finding] = await evaluateAll([prepared], view, { callCache, resolver, exemptions })
     if (finding === undefined) throw new TypeError('a policy without a finding')
     return finding
   })
@@ -56,9 +56,9 @@ export function unknownChecks(check: string, doubts: readonly ImageDoubt[]): Ima
 }
 
 /** A doubt for each of these images that has a stand-in digest. */
-export function digestDoubts(images: readonly string[], { ledger }: Examination): ImageDoubt[] {
+export function digestDoubts(images: readonly string[], { callCache }: Examination): ImageDoubt[] {
   return images.flatMap((image) => {
-    const message = ledger.unresolved.get(image)
+    const message = callCache.unresolved.get(image)
     return message === undefined ? [] : [{ message, image }]
   })
 }
@@ -89,12 +89,12 @@ export async function everyCheck(
 }
 
 /** The images that ended an evaluation with an error, if their registries have none of them. */
-function missingImagesOf(result: Watched<Finding>, { missing, ledger }: Examination): string[] {
+function missingImagesOf(result: Watched<Finding>, { missing, callCache }: Examination): string[] {
   const { status, prepared } = result.value
   if (status !== 'error' || result.doubts.length > 0) return []
   const isMissing = (image: string) =>
     missing.has(image) ||
-    ledger
+    callCache
       .learned(prepared.policy, image)
       .some(({ settled }) => 'error' in settled && settled.error.code === 'REGISTRY_NOT_FOUND')
   const images = imagesWithErrors(result)
@@ -129,7 +129,7 @@ async function validationChecks(
   const [failed] = checks
   if (failed?.status !== 'failed') return checks
   const source = sourceOf(alone.prepared.policy, index)
-  const images = await imagesAtFault(
+  const images = await failingImages(
     alone,
     result,
     imagesRead(source, result.value, exam.view),
@@ -141,7 +141,7 @@ async function validationChecks(
     ...Object.values(alone.exemption?.variable ?? {}).flat(),
   ]
   const isOpen = doubts.length > 0 && mayCompareDigests(source, exam.view, given)
-  const certain = isOpen ? images.filter((image) => !exam.ledger.unresolved.has(image)) : images
+  const certain = isOpen ? images.filter((image) => !exam.callCache.unresolved.has(image)) : images
   // The engine's default message counts the validations that it was given.
   const message = failed.message.replace(
     /(?<=^CEL expression validation failed at index )0$/,
@@ -155,7 +155,7 @@ async function validationChecks(
 }
 
 /** The images with which the validation also fails when the object has no other; else all. */
-async function imagesAtFault(
+async function failingImages(
   alone: AppliedImagePolicy,
   result: Watched<Finding>,
   images: readonly string[],
@@ -168,7 +168,7 @@ async function imagesAtFault(
   const failing: string[] = []
   for (const image of images) {
     const object = withOneImage(request.object, images, image)
-    const view = exam.ledger.viewOf({ ...request, object }, exam.view)
+    const view = exam.callCache.viewOf({ ...request, object }, exam.view)
     if ((await evaluated(alone, { ...exam, view })).value.status === 'fail') failing.push(image)
   }
   return failing.length > 0 ? failing : images

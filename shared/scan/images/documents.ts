@@ -5,7 +5,7 @@ import {
   isException,
 } from '../../apiserver/input/image-policies.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
-import type { InputFault, InputObject } from '../../apiserver/source.ts'
+import type { InputError, InputObject } from '../../apiserver/source.ts'
 import { canonicalJson } from '../../json.ts'
 import { isPolicyKind } from '../../policy/document/kinds.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'
@@ -18,17 +18,17 @@ interface LoadedDocuments {
   policies: CompiledPolicy[]
   /** The document of each, by key. */
   written: Map<string, InputObject>
-  faults: InputFault[]
+  errors: InputError[]
 }
 
-/** Compiles the policies that apply in the cluster. A document with a fault does not stop the others. */
+/** Compiles the policies that apply in the cluster. A document with an error does not stop the others. */
 export async function loadDocuments(
   documents: readonly InputObject[],
   { load, now, cluster }: ImageSettings,
 ): Promise<LoadedDocuments> {
-  const faults: InputFault[] = []
+  const errors: InputError[] = []
   const distinct = (inputs: InputObject[]) =>
-    withoutDuplicates(inputs, load.defaultNamespace, faults)
+    withoutDuplicates(inputs, load.defaultNamespace, errors)
   const written = distinct(documents.filter((each) => !isException(each)))
   const exceptions = distinct(documents.filter(exemptsImages))
   const inputs = [...written.values(), ...exceptions.values()]
@@ -40,7 +40,7 @@ export async function loadDocuments(
   return {
     policies,
     written: new Map([...written].filter(([key]) => keys.has(key))),
-    faults: [...faults, ...compiled.faults],
+    errors: [...errors, ...compiled.errors],
   }
 }
 
@@ -53,11 +53,11 @@ function exemptsImages(input: InputObject): boolean {
   )
 }
 
-/** Copies count once. Of different documents with one name none counts, and `faults` says so. */
+/** Copies count once. Of different documents with one name none counts, and `errors` says so. */
 function withoutDuplicates(
   inputs: readonly InputObject[],
   namespace: string | undefined,
-  faults: InputFault[],
+  errors: InputError[],
 ): Map<string, InputObject> {
   const byKey = new Map<string, InputObject>()
   const contested = new Set<string>()
@@ -69,7 +69,7 @@ function withoutDuplicates(
       contested.add(key)
       const place = first.locate?.('metadata.name')
       const other = place ? `the one at ${place.file}:${place.line}` : 'another of that name'
-      faults.push({
+      errors.push({
         message: `${input.object.kind} ${key} differs from ${other}, so neither applies`,
         place: input.locate?.('metadata.name'),
       })

@@ -1,6 +1,6 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
-import { CallLedger } from '../../engine/host-calls/ledger.ts'
+import { CallCache } from '../../engine/host-calls/call-cache.ts'
 import { ABOUT_IMAGES } from '../../engine/host-calls/rare-calls.ts'
 import type { Pass } from '../../engine/host-calls/types.ts'
 import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
@@ -40,8 +40,8 @@ export function missingNamespace(name = ''): string {
   return `it depends on namespace ${name}; give its Namespace`
 }
 
-/** A ledger that tells the gaps in a scan's knowledge from the errors that a cluster would meet too. */
-export class DoubtingLedger extends CallLedger {
+/** A call cache that tells the gaps in a scan's knowledge from the errors that a cluster would meet too. */
+export class ScanCallCache extends CallCache {
   readonly #run: ScanRun
   readonly unresolved: UnresolvedImages
   #seen: Omit<Watched<never>, 'value'> = { doubts: [], calls: [] }
@@ -112,7 +112,7 @@ export class DoubtingLedger extends CallLedger {
   }
 
   #isUnanswered({ name }: HostCall, image: string | undefined): boolean {
-    if (image !== undefined) return this.#run.inquiry.isInDoubt
+    if (image !== undefined) return this.#run.resolver.isInDoubt
     if (name.startsWith('resource.')) return !this.#run.asked.context.cluster.isComplete
     return name.startsWith('http.')
   }

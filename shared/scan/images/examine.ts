@@ -32,8 +32,8 @@ type OpenEvidence = Map<PreparedPolicy, readonly ImageDoubt[]>
 
 /** The steps of the validate phase, with an outcome for each policy whose constraints match. */
 export async function examine(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
-  const { view, isolate, call } = exam
-  const selected = await isolate.select(view.request, call)
+  const { view, instance, call } = exam
+  const selected = await instance.select(view.request, call)
   const isNew = await bringsImages(selected, view)
   const concerned = await policiesToJudge(selected, view, isNew, exam)
   const why = isControllerOwned(view.request)
@@ -73,11 +73,11 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
 function requiredChecks(
   finding: Finding,
   open: OpenEvidence,
-  { view, ledger }: Examination,
+  { view, callCache }: Examination,
 ): ImageCheck[] {
   if (finding.status !== 'pass') return []
   return finding.images.flatMap((image): ImageCheck[] => {
-    const [found] = requireEvidence([{ ...finding, images: [image] }], view, ledger)
+    const [found] = requireEvidence([{ ...finding, images: [image] }], view, callCache)
     if (found?.status !== 'fail') return []
     const [doubt] = [...open].flatMap(([prepared, doubts]) => {
       const match = matchesImage(prepared, view, image)
@@ -119,13 +119,13 @@ async function excused(
   exam: Examination,
 ): Promise<ImageCheck[]> {
   if (checks.every(isUnknown)) return checks
-  const { view, ledger, inquiry, call, isolate } = exam
-  const options = { ledger, inquiry, now: isolate.options.now, enabled: call.exceptions }
-  const found = requireEvidence([result.value], view, ledger)
+  const { view, callCache, resolver, call, instance } = exam
+  const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
+  const found = requireEvidence([result.value], view, callCache)
   const {
     value: [marked],
     doubts: [doubt],
-  } = await ledger.watch(() => markPreexisting(found, view, options))
+  } = await callCache.watch(() => markPreexisting(found, view, options))
   return checks.map((check) => {
     if (isUnknown(check)) return check
     if (marked?.preexisting && (marked.status === 'fail' || !doubt))

@@ -2,10 +2,10 @@ import { unescapePointer } from '../../admission/pointer.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { viewOf } from '../../policy/request-view.ts'
-import type { FaultyField, FieldSteps } from '../report.ts'
+import type { FailingField, FieldSteps } from '../report.ts'
 
 /** Where images stand: in containers or, for a policy's own extractors, wherever their text is. */
-export function imageFields(images: readonly string[], request: AdmissionRequest): FaultyField[] {
+export function imageFields(images: readonly string[], request: AdmissionRequest): FailingField[] {
   if (images.length === 0) return []
   const { extraction } = viewOf(request)
   const containers = extraction.status === 'ok' ? extraction.found.images : []

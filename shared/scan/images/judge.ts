@@ -20,7 +20,7 @@ export async function imageJudge(
   documents: readonly InputObject[],
   settings: ImageSettings,
 ): Promise<ImageJudge> {
-  const { policies, written, faults } = await loadDocuments(documents, settings)
+  const { policies, written, errors } = await loadDocuments(documents, settings)
   const deployed = policies.filter(({ mode }) => mode !== 'JSON')
   const deployedKeys = new Set(policyKeys(deployed))
   const deployment = {
@@ -30,7 +30,7 @@ export async function imageJudge(
   }
   return {
     policies: [...written].map(([name, input]) => ({ ...describePolicy(input), name })),
-    faults,
+    errors,
     async judge(asked) {
       const keys = [...written.keys()].filter((key) => asked.asks(key))
       if (keys.length === 0) return { judgements: [] }

@@ -11,9 +11,9 @@ export async function matchPolicy(
   prepared: PreparedPolicy,
   exam: Examination,
 ): Promise<AppliedImagePolicy | ImageOutcome> {
-  const { view, ledger, call, isolate, inquiry } = exam
-  const { value: applied, doubts } = await ledger.watch(() =>
-    applyPolicies([prepared], view, { call, isolate, inquiry }),
+  const { view, callCache, call, instance, resolver } = exam
+  const { value: applied, doubts } = await callCache.watch(() =>
+    applyPolicies([prepared], view, { call, instance, resolver }),
   )
   const [doubt] = doubts
   if (doubt === undefined && applied.policies.length > 0)
@@ -49,13 +49,13 @@ export function outcomeOf(
 /** One condition that is false for certain outweighs all that is unknown. */
 async function falseCondition(
   prepared: PreparedPolicy,
-  { view, ledger }: Examination,
+  { view, callCache }: Examination,
 ): Promise<string | undefined> {
   const matchConstraints = { ...prepared.policy.matchConstraints, namespaceSelector: {} }
   const policy = { ...prepared.policy, matchConstraints }
   for (const condition of prepared.matchConditions) {
     const alone = { ...prepared, policy, matchConditions: [condition] }
-    const { value, doubts } = await ledger.watch(() => matchConditions(alone, view))
+    const { value, doubts } = await callCache.watch(() => matchConditions(alone, view))
     if (value.status === 'unmatched' && !doubts.some(({ isGuess }) => isGuess))
       return condition.name
   }

@@ -58,7 +58,7 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     if (hasDigest(view, image) !== false) return
     if (run.settings.services === undefined) return standIn(image, NO_REGISTRY)
     try {
-      digests.set(image, await digestOf(image, by, run.inquiry))
+      digests.set(image, await digestOf(image, by, run.resolver))
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'resolving')
       if (error.code === 'REGISTRY_NOT_FOUND') missing.set(image, unpinnedText([{ image, error }]))

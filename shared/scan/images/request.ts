@@ -3,7 +3,7 @@ import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { RequestAttributes } from '../../apiserver/context.ts'
 import { matchRequest } from '../../apiserver/match.ts'
 import { convertedTo } from '../../apiserver/review.ts'
-import { createIsolate, type Isolate } from '../../engine/isolate.ts'
+import { createInstanceState, type InstanceState } from '../../engine/instance.ts'
 import { selectDemandingDigests } from '../../engine/kept-tags.ts'
 import { selectKeepingTags } from '../../engine/pinning.ts'
 import { type EngineCall, pinScopeOf } from '../../engine/types.ts'
@@ -12,7 +12,7 @@ import { SEAL_TTL_MS } from '../../limits/seal.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { Examination } from './checks.ts'
-import { DoubtingLedger, NO_REGISTRY } from './doubts.ts'
+import { NO_REGISTRY, ScanCallCache } from './doubts.ts'
 import { examine } from './examine.ts'
 import { lookupsIn } from './lookups.ts'
 import { outcomeOf } from './matching.ts'
@@ -24,7 +24,7 @@ import { admissionRequest, type ImageWebhook, reachOf } from './webhooks.ts'
 export interface ImageDeployment {
   settings: ImageSettings
   webhooks: readonly ImageWebhook[]
-  select: Isolate['select']
+  select: InstanceState['select']
 }
 
 interface RequestOutcomes {
@@ -56,14 +56,14 @@ export async function admitImages(
         ? { request: judged }
         : converted(resource, { ...attributes, object: judged.object }, asked)
     const run = start(route)
-    const ledger = new DoubtingLedger(run, unresolved)
+    const callCache = new ScanCallCache(run, unresolved)
     const fixed = reach === 'called' ? guess : reach
     const found = fixed
       ? (await deployment.select(request, run.call)).map(({ policy }) => [policy, fixed] as const)
-      : await examine({ ...run, ledger, missing, view: ledger.viewOf(request) })
+      : await examine({ ...run, callCache, missing, view: callCache.viewOf(request) })
     const asStored =
       stored && !fixed
-        ? await examineStored({ ...run, ledger, missing, view: ledger.viewOf(stored) })
+        ? await examineStored({ ...run, callCache, missing, view: callCache.viewOf(stored) })
         : undefined
     for (const [policy, outcome] of found) {
       outcomes.push({ policy, outcome: asStored?.get(policy) ?? outcome, request: judged })
@@ -74,7 +74,7 @@ export async function admitImages(
 
 /** Examines the policies that a digest does not satisfy unless it is written. */
 async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
-  const selected = await exam.isolate.select(exam.view.request, exam.call)
+  const selected = await exam.instance.select(exam.view.request, exam.call)
   const keeping = await selectKeepingTags(selected, exam.view, exam)
   const demanding = selectDemandingDigests(selected, keeping).map(({ policy }) => policy)
   if (demanding.length === 0) return new Map()
@@ -121,7 +121,7 @@ function engineFor(
 ): (route: ImageWebhook['route']) => ScanRun {
   const { services, now, cluster } = settings
   const client = { session: () => lookupsIn(asked.context.cluster) }
-  const ports = createIsolate({
+  const ports = createInstanceState({
     policies: [],
     live: async () => services?.live ?? Promise.reject(new TypeError(NO_REGISTRY)),
     context: async () => ({
@@ -131,12 +131,12 @@ function engineFor(
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
     now: () => now,
   })
-  const isolate = { ...ports, select }
+  const instance = { ...ports, select }
   const signal = services?.deadline() ?? NO_DEADLINE
   const enabled = cluster?.exceptions && { exceptions: new Set(cluster.exceptions) }
   const common = { cluster: 'scan', policies: [], signal, pin: pinScopeOf(cluster ?? {}) }
   return (route) => {
     const call: EngineCall = { ...common, ...enabled, ...route }
-    return { asked, settings, isolate, call, inquiry: isolate.inquiryFor(call) }
+    return { asked, settings, instance, call, resolver: instance.createResolver(call) }
   }
 }

@@ -1,6 +1,6 @@
 import type { HttpClient } from '../../cluster/types.ts'
 import type { Live } from '../../engine/host-calls/types.ts'
-import type { EngineRun } from '../../engine/isolate.ts'
+import type { EngineRun } from '../../engine/instance.ts'
 import type { LoadOptions } from '../../policy/document/options.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'

@@ -40,7 +40,7 @@ export async function webhooksOf(
   const environment = webhookEnvironment(undefined, await loadRegex())
   const { sources } = policySources(policies)
   // A policy that can never match is reported by the scan like any other that matched nothing.
-  const prepared = await preparePolicies(sources, environment, options, { notes: [], faults: [] })
+  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const condition = bootstrapCondition(options)
   const bootstrap =
     condition && compileConditions([{ ...condition }], { minor: TYPES_MINOR, path: '' })

@@ -8,7 +8,7 @@ import type { JsonObject } from '../../json.ts'
 import { asWritten } from '../blame/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
-import type { FaultyField } from '../report.ts'
+import type { FailingField } from '../report.ts'
 import { doubtingContext } from './context.ts'
 import { findingOf, SERVER_LABEL } from './finding.ts'
 import { REMOVAL_DOUBT } from './guesses.ts'
@@ -21,7 +21,7 @@ import { withWatches } from './watched-request.ts'
 type Hear = (judgement: PolicyJudgement, via?: string) => void
 
 /** Where and why a workload was not followed as far as its Pod. */
-interface DeadEnd extends FaultyField {
+interface DeadEnd extends FailingField {
   message: string
 }
 
@@ -142,7 +142,7 @@ export class ManifestJudge {
       random: fixedRandom(),
     }
     for (const { request: sent, object, template } of controllerRequests({ object: owner }, view)) {
-      const inOwner = (fields: readonly FaultyField[]) =>
+      const inOwner = (fields: readonly FailingField[]) =>
         asWritten(
           fields.map((each) => inTemplate(each, template, owner)),
           owner,
@@ -179,12 +179,12 @@ function idleAt(workload: JsonObject): DeadEnd | undefined {
 
 function withFields(
   judgement: PolicyJudgement,
-  change: (fields: readonly FaultyField[]) => readonly FaultyField[],
+  change: (fields: readonly FailingField[]) => readonly FailingField[],
 ): PolicyJudgement {
   return 'fields' in judgement ? { ...judgement, fields: change(judgement.fields) } : judgement
 }
 
-function inTemplate(field: FaultyField, template: string, owner: JsonObject): FaultyField {
+function inTemplate(field: FailingField, template: string, owner: JsonObject): FailingField {
   const { path } = field
   // A controller ignores the namespace of a template.
   if (path[0] === 'metadata' && path[1] === 'namespace') return field

@@ -13,15 +13,15 @@ export function reportOf(
 ): ScanReport {
   const result = tally.result()
   const hasPolicies = cluster.policies.length > 0
-  if (cluster.knownPolicies.length === 0 && !cluster.images?.faults.length)
-    remarks.fault(
+  if (cluster.knownPolicies.length === 0 && !cluster.images?.errors.length)
+    remarks.addError(
       'no policies were found: give them with --policies or --library, or put them among the files',
     )
-  else if (!hasPolicies) remarks.fault('none of the policies is left to judge with')
-  if (tally.size === 0) remarks.fault('no objects were found to judge')
+  else if (!hasPolicies) remarks.addError('none of the policies is left to judge with')
+  if (tally.size === 0) remarks.addError('no objects were found to judge')
   else if (hasPolicies) tellUnmatched(cluster, tally, remarks)
-  const { faults, notices } = remarks
-  const report = { files: input.files.map(({ name }) => name), ...result, faults, notices }
+  const { errors, notices } = remarks
+  const report = { files: input.files.map(({ name }) => name), ...result, faults: errors, notices }
   const { isStrict, failsOnWarnings } = input
   return { exitCode: exitCodeOf(report, input), isStrict, failsOnWarnings, ...report }
 }
@@ -42,10 +42,10 @@ function tellUnmatched(
 }
 
 function exitCodeOf(
-  { faults, notices, counts }: Omit<ScanReport, 'exitCode'>,
+  { faults: errors, notices, counts }: Omit<ScanReport, 'exitCode'>,
   { isStrict, failsOnWarnings }: ScanInput,
 ): ScanReport['exitCode'] {
-  if (faults.length > 0) return 2
+  if (errors.length > 0) return 2
   if (counts.fail > 0) return 1
   if (counts.unknown > 0) return 2
   if (notices.some((notice) => isFailing(notice, { isStrict }))) return 1

@@ -14,7 +14,7 @@ import {
 } from '../../apiserver/policies/validate.ts'
 import { convertedTo } from '../../apiserver/review.ts'
 import type { JsonObject } from '../../json.ts'
-import { faultyFields } from '../blame/fields.ts'
+import { findFailingFields } from '../blame/fields.ts'
 import { asWritten } from '../blame/written.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
 import type { DoubtingContext } from './context.ts'
@@ -113,7 +113,7 @@ export class PolicyJudge {
     finding.checkPlace = places(isValidation ? validation.path : `spec.${name}`)
     if (isValidation && object !== null)
       finding.fields = asWritten(
-        faultyFields({ programs, index, input, context: this.#context }),
+        findFailingFields({ programs, index, input, context: this.#context }),
         object,
         this.#written,
       )

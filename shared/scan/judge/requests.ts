@@ -34,7 +34,7 @@ export class ScanClient {
     }
   }
 
-  /** Undefined, and a fault, if the manifest cannot be sent. */
+  /** Undefined, and an error, if the manifest cannot be sent. */
   requestOf({ object, input }: ScanManifest, isFromHelm: boolean): ScanRequest | undefined {
     try {
       return this.#request(object, isFromHelm)
@@ -43,7 +43,7 @@ export class ScanClient {
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
       const isKind = hasPath && thrown.path === 'kind'
       const advice = isKind ? `, or leave it out with --skip-kind ${stringAt(object, 'kind')}` : ''
-      this.#remarks.fault(thrown.message + advice, input.locate?.(hasPath ? thrown.path : ''))
+      this.#remarks.addError(thrown.message + advice, input.locate?.(hasPath ? thrown.path : ''))
       return undefined
     }
   }
@@ -84,7 +84,7 @@ export class ScanClient {
     if (nameOf(object) === '') return
     if (isJsonEqual(this.#old.get(identity) ?? object, object)) this.#old.set(identity, object)
     else
-      this.#remarks.fault(
+      this.#remarks.addError(
         `--old has two different versions of ${nameOf(object)}`,
         locate?.('metadata.name'),
       )

@@ -81,7 +81,7 @@ function* manifestsOf(input: ScanInput, remarks: ScanRemarks) {
   for (const [files, file] of input.files.entries()) {
     const isFromHelm = /^# Source: /m.test(file.text)
     for (const each of readManifests(file)) {
-      if (!('object' in each)) remarks.fault(each.message, each.place)
+      if (!('object' in each)) remarks.addError(each.message, each.place)
       else if (isOfKinds(each.input, input.skipKinds))
         skipped.set(kindOf(each.input), (skipped.get(kindOf(each.input)) ?? 0) + 1)
       else if (!isRule(each.input)) yield { manifest: each, files, isFromHelm }

@@ -1,4 +1,4 @@
-import { scriptedAnswerer } from '../../apiserver/answers/scripted.ts'
+import { createScriptedClient } from '../../apiserver/answers/scripted.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
 import { nameOf, stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
@@ -49,7 +49,7 @@ export class ScanServer {
   readonly #chain: AdmissionChain
   readonly #now: number
   readonly #remarks: ScanRemarks
-  readonly #answer = scriptedAnswerer({})
+  readonly #answer = createScriptedClient({})
   /** Scanned objects that leave less for later ones, by resource and storage key. */
   readonly #rivals = new Map<string, Map<string, JsonObject>>()
 

@@ -44,8 +44,8 @@ export class ObjectVerdicts {
   }
 
   /**
-   * A Pod has the faults of its template, which a policy often finds with one validation for each
-   * kind. For a baseline any other fault is kept, since the known one must not hide it. And nobody
+   * A Pod has the errors of its template, which a policy often finds with one validation for each
+   * kind. For a baseline any other error is kept, since the known one must not hide it. And nobody
    * reads the warnings that a controller gets.
    */
   #repeats({ policy, verdict, check, message, fields }: UnplacedFinding, via: string): boolean {

@@ -1,18 +1,18 @@
 import type { WrittenValue } from '../../apiserver/input/documents.ts'
 import { inputObjectOf } from '../../apiserver/input/objects.ts'
 import { eachObject, eachObjectOfKinds } from '../../apiserver/input/stream.ts'
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import { directivesOf, fieldRegion, templateOf } from './regions.ts'
 
 /**
- * The objects and faults of a file, one at a time. With `kinds`, only the objects of those kinds,
+ * The objects and errors of a file, one at a time. With `kinds`, only the objects of those kinds,
  * which is much cheaper. Never throws.
  */
 export function* readManifests(
   { name, text }: ScanFile,
   kinds?: ReadonlySet<string>,
-): Iterable<ScanManifest | InputFault> {
+): Iterable<ScanManifest | InputError> {
   let around: readonly WrittenValue[] = []
   let shared: ScanManifest['directives'] = []
   let template: string | undefined

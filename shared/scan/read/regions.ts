@@ -1,7 +1,7 @@
 import type { WrittenValue } from '../../apiserver/input/documents.ts'
 import type { Source } from '../../policy/document/places.ts'
-import { childOf, descend, type Outline } from '../../yaml/outline.ts'
 import { endOfMatch } from '../../yaml/parts.ts'
+import { childOf, descend, type SourceNode } from '../../yaml/source-node.ts'
 import type { ScanManifest } from '../input.ts'
 import type { FieldSteps, ScanRegion } from '../report.ts'
 
@@ -21,12 +21,12 @@ export function fieldRegion(file: string, written: WrittenValue, path: FieldStep
 }
 
 /** A kind that comes from an anchor would give two objects the same place. */
-function ownKind(root: Outline): Outline {
+function ownKind(root: SourceNode): SourceNode {
   const kind = childOf(root, 'kind')
   return kind !== undefined && kind.keyStart >= root.start ? kind : root
 }
 
-function endOf({ start, end, keyEnd, children }: Outline, lineEnd: number): number {
+function endOf({ start, end, keyEnd, children }: SourceNode, lineEnd: number): number {
   if (keyEnd >= 0) return end > start && end <= lineEnd ? end : keyEnd
   if (end > start) return end
   // An item of a list has no key, so its first entry stands for it.

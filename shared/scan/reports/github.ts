@@ -6,7 +6,7 @@ import type { ScanReport } from '../report.ts'
 import { findingsOf } from './common/groups.ts'
 import { isBlocking, plainNotices, problemsOf } from './common/problems.ts'
 import { figuresOf, statusOf, summaryOf } from './common/summary.ts'
-import { detailsOf, faultText, policyTitles, subjectText } from './common/words.ts'
+import { describeFailingField, detailsOf, policyTitles, subjectText } from './common/words.ts'
 
 interface Annotation {
   message: string
@@ -43,7 +43,7 @@ function command(level: 'error' | 'warning' | 'notice', annotation: Annotation):
   const start = place ? `file=${property(place.file)},line=${place.line},col=${place.column},` : ''
   const end = place?.endColumn ? `endColumn=${place.endColumn},` : ''
   // The log shows none of the properties, so the message repeats the place.
-  const message = [faultText(annotation), ...details].map(data).join('%0A')
+  const message = [describeFailingField(annotation), ...details].map(data).join('%0A')
   return `::${level} ${start}${end}title=${property(title)}::${message}`
 }
 

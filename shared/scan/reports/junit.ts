@@ -7,7 +7,13 @@ import { plainNotices, problemsOf } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { statusOf, summaryOf } from './common/summary.ts'
 import { type PolicyVerdict, verdictsOf } from './common/verdicts.ts'
-import { checkText, detailsOf, faultText, placeText, policyTitles } from './common/words.ts'
+import {
+  checkText,
+  describeFailingField,
+  detailsOf,
+  placeText,
+  policyTitles,
+} from './common/words.ts'
 
 const SCAN = 'countersign scan'
 
@@ -23,13 +29,13 @@ export function junitReport(report: ScanReport, { now }: ReportSettings): Iterab
 
 function scanSuite(report: ScanReport): JunitSuite {
   const cases = problemsOf(report).map((problem): JunitCase => {
-    const message = faultText(problem)
+    const message = describeFailingField(problem)
     return { classname: SCAN, name: message, ...outcomeOf(problem.status, message, [], report) }
   })
   return {
     name: SCAN,
     cases: () => cases,
-    output: [...plainNotices(report).map(faultText), summaryOf(report).sentence],
+    output: [...plainNotices(report).map(describeFailingField), summaryOf(report).sentence],
   }
 }
 

@@ -1,5 +1,5 @@
 import { counted, numberText } from '../../apiserver/display/numbers.ts'
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import {
@@ -31,7 +31,7 @@ import {
 interface Section {
   title: string
   count: number
-  /** List items, each for `count` findings or faults. Only those that may fit are made. */
+  /** List items, each for `count` findings or errors. Only those that may fit are made. */
   items: Iterable<{ text: string; count: number }>
 }
 
@@ -91,7 +91,7 @@ function sectionsOf(report: ScanReport, titleOf: PolicyTitles): Section[] {
     count: list.length,
     items: findingItems(list, titleOf),
   })
-  const remarks = (title: string, list: InputFault[]) => ({
+  const remarks = (title: string, list: InputError[]) => ({
     title,
     count: list.length,
     items: remarkItems(list),
@@ -134,13 +134,13 @@ function* findingItems(found: readonly ObjectFinding[], titleOf: PolicyTitles): 
   }
 }
 
-function* remarkItems(remarks: readonly InputFault[]): Section['items'] {
+function* remarkItems(remarks: readonly InputError[]): Section['items'] {
   for (const same of groupsOf(remarks, ({ message }) => message)) {
     yield { text: `- ${code(same[0].message)}${placesText(same)}`, count: same.length }
   }
 }
 
-function placesText(same: NonEmpty<InputFault>): string {
+function placesText(same: NonEmpty<InputError>): string {
   const places = [...new Set(same.flatMap(({ place }) => (place ? placeText(place) : [])))]
   if (places.length === 0) return ''
   const shown = firstFew(places).map(code)

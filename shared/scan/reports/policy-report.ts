@@ -12,7 +12,7 @@ import { problemsOf } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { summaryOf } from './common/summary.ts'
 import { type PolicyVerdict, verdictsOf } from './common/verdicts.ts'
-import { faultText, placeText } from './common/words.ts'
+import { describeFailingField, placeText } from './common/words.ts'
 
 const SOURCE = 'countersign'
 const RESULTS = {
@@ -55,7 +55,7 @@ function scanDocument(report: ScanReport, time: number): PolicyReport {
     results: problemsOf(report).map((problem) => ({
       policy: 'countersign scan',
       result: problem.status,
-      message: shown(faultText(problem)),
+      message: shown(describeFailingField(problem)),
       time,
     })),
   }

@@ -1,4 +1,4 @@
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import { MAX_RELATED_LOCATIONS } from '../../limits/scan-reports.ts'
 import { chunked } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
@@ -88,7 +88,7 @@ function ruleOf(policy: ScanPolicy, id: string, score: string | undefined): Sari
   }
 }
 
-function notificationOf(level: SarifLevel, { message, place }: InputFault): SarifNotification {
+function notificationOf(level: SarifLevel, { message, place }: InputError): SarifNotification {
   return {
     level,
     message: sarifMessage(message),

@@ -1,9 +1,9 @@
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import { AdmissionError } from '../../errors.ts'
 import { isRecord, parseJson } from '../../json.ts'
 import {
+  Diagnostics,
   defaulted,
-  Faults,
   formatPath,
   listOf,
   mapOf,
@@ -105,12 +105,12 @@ function block(items: string[], depth: number): string {
   return items.length === 0 ? '' : `${newline}  ${items.sort().join(`,${newline}  `)}${newline}`
 }
 
-/** A baseline with a fault has no entries. */
-export function readBaseline(file: ScanFile): { entries: BaselineEntries; faults: InputFault[] } {
+/** A baseline with an error has no entries. */
+export function readBaseline(file: ScanFile): { entries: BaselineEntries; errors: InputError[] } {
   const read = entriesOf(file.text.replace(/^\ufeff/, ''))
-  if (typeof read !== 'string') return { entries: read, faults: [] }
+  if (typeof read !== 'string') return { entries: read, errors: [] }
   const place = { file: file.name, line: 1, column: 1 }
-  return { entries: {}, faults: [{ message: `the baseline cannot be used: ${read}`, place }] }
+  return { entries: {}, errors: [{ message: `the baseline cannot be used: ${read}`, place }] }
 }
 
 function entriesOf(json: string): BaselineEntries | string {
@@ -122,8 +122,8 @@ function entriesOf(json: string): BaselineEntries | string {
     throw thrown
   }
   if (!isRecord(value) || value.format !== FORMAT) return `its format is not ${FORMAT}`
-  const faults = new Faults()
-  const read = document(value, [], faults)
-  const [first] = faults.found
+  const errors = new Diagnostics()
+  const read = document(value, [], errors)
+  const [first] = errors.found
   return first ? `${formatPath(first.path)}: ${first.message}` : (read?.files ?? {})
 }

@@ -1,4 +1,4 @@
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import type { ScanPolicy, ScanRegion } from '../report.ts'
 import { readDirective } from './directive.ts'
 import { Grant } from './grant.ts'
@@ -6,7 +6,7 @@ import type { WaiverScope, WaiverSource } from './source.ts'
 
 /** The `countersign-ignore` comments, each for the object that it stands in. */
 export function commentWaivers(scope: WaiverScope): WaiverSource {
-  const faults: InputFault[] = []
+  const errors: InputError[] = []
   // By place, because the items of a List can share a comment.
   const seen = new Map<string, Grant | undefined>()
 
@@ -14,7 +14,7 @@ export function commentWaivers(scope: WaiverScope): WaiverSource {
     const key = `${place.line}:${place.file}:${text}`
     if (seen.has(key)) return seen.get(key)
     const read = readDirective(text, place)
-    if (read && 'message' in read) faults.push(read)
+    if (read && 'message' in read) errors.push(read)
     const grant = read && 'names' in read ? new Grant(read, scope, isNamed) : undefined
     seen.set(key, grant)
     return grant
@@ -28,7 +28,7 @@ export function commentWaivers(scope: WaiverScope): WaiverSource {
         grants.filter((grant) => grant.covers(policy)).map((grant) => grant.use(policy))[0]
     },
     finish: () => ({
-      faults,
+      errors,
       notices: [...seen.values()].flatMap((grant) => grant?.notices() ?? []),
     }),
   }

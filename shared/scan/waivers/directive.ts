@@ -1,4 +1,4 @@
-import type { InputFault } from '../../apiserver/source.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import { parseTimestamp } from '../../cel/library/time.ts'
 import { Timestamp } from '../../cel/values.ts'
 import type { ScanRegion } from '../report.ts'
@@ -15,7 +15,7 @@ const ATTEMPT = /^countersign(?:[-_:] ?ignore| ignore\b)|\suntil=/i
 export function readDirective(
   text: string,
   place: ScanRegion,
-): GrantTerms | InputFault | undefined {
+): GrantTerms | InputError | undefined {
   if (!ATTEMPT.test(text.trim())) return undefined
   const fault = (why: string) => ({ message: `the comment ${why}; write "${USAGE}"`, place })
   const [keyword, ...words] = text.trim().split(/\s+/)

@@ -3,10 +3,10 @@ import {
   compileConditions,
 } from '../../apiserver/expressions/conditions.ts'
 import { nameOf, objectsAt, stringAt } from '../../apiserver/fields.ts'
-import type { InputFault, InputObject } from '../../apiserver/source.ts'
+import type { InputError, InputObject } from '../../apiserver/source.ts'
 import { type ExceptionSpec, exceptionDocument } from '../../policy/document/exception.ts'
 import { kindOf } from '../../policy/document/kinds.ts'
-import { Faults, formatPath } from '../../policy/document/shape.ts'
+import { Diagnostics, formatPath } from '../../policy/document/shape.ts'
 import type { GrantTerms } from './grant.ts'
 
 export const EXCEPTED_KIND = 'ValidatingAdmissionPolicy'
@@ -17,20 +17,20 @@ export interface ScanException extends GrantTerms {
   readsUser: boolean
 }
 
-/** Undefined if it names no ValidatingAdmissionPolicy, or after adding to `faults`. */
+/** Undefined if it names no ValidatingAdmissionPolicy, or after adding to `errors`. */
 export function readException(
   { object, locate }: InputObject,
   minor: number,
-  faults: InputFault[],
+  errors: InputError[],
 ): ScanException | undefined {
   const refs = objectsAt(object, 'spec', 'policyRefs').filter(({ kind }) => kind === EXCEPTED_KIND)
   if (refs.length === 0) return undefined
   const title = `PolicyException ${nameOf(object)}`
   const report = (path: string, why: string, offset?: number) =>
-    faults.push({ message: `${title}: ${path}: ${why}`, place: locate?.(path, offset) })
+    errors.push({ message: `${title}: ${path}: ${why}`, place: locate?.(path, offset) })
 
-  const found = new Faults()
-  kindOf(object, [], false, { faults: found, notes: found })
+  const found = new Diagnostics()
+  kindOf(object, [], false, { errors: found, notes: found })
   const spec = exceptionDocument('default')(object, [], found)?.spec
   if (spec !== undefined) checkTerms(spec, found)
   for (const { path, message } of found.found) report(formatPath(path), message)
@@ -60,10 +60,10 @@ function reasonOf(spec: ExceptionSpec): string {
   return spec.properties?.reason?.trim() ?? ''
 }
 
-function checkTerms(spec: ExceptionSpec, faults: Faults): void {
+function checkTerms(spec: ExceptionSpec, errors: Diagnostics): void {
   const needs = `Required value: an exception to a ${EXCEPTED_KIND} needs`
-  if (spec.expiresAt === undefined) faults.add(['spec', 'expiresAt'], `${needs} an end`)
-  if (reasonOf(spec) === '') faults.add(['spec', 'properties', 'reason'], `${needs} a reason`)
+  if (spec.expiresAt === undefined) errors.add(['spec', 'expiresAt'], `${needs} an end`)
+  if (reasonOf(spec) === '') errors.add(['spec', 'properties', 'reason'], `${needs} a reason`)
   // These narrow an exception, so ignoring them would waive more than was meant.
   const narrowing = {
     images: spec.images.length > 0,
@@ -72,7 +72,7 @@ function checkTerms(spec: ExceptionSpec, faults: Faults): void {
   }
   for (const [field, isSet] of Object.entries(narrowing)) {
     if (isSet)
-      faults.add(
+      errors.add(
         ['spec', field],
         `Forbidden: only matchConditions can narrow an exception to a ${EXCEPTED_KIND}`,
       )

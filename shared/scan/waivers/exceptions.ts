@@ -1,5 +1,5 @@
 import type { ChainContext } from '../../apiserver/context.ts'
-import type { InputFault, InputObject } from '../../apiserver/source.ts'
+import type { InputError, InputObject } from '../../apiserver/source.ts'
 import { objectText } from '../names.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { ScanNotice, ScanPolicy } from '../report.ts'
@@ -12,9 +12,9 @@ export function exceptionWaivers(
   documents: readonly InputObject[],
   scope: WaiverScope,
 ): WaiverSource {
-  const faults: InputFault[] = []
+  const errors: InputError[] = []
   const loaded = documents
-    .flatMap((document) => readException(document, scope.minor, faults) ?? [])
+    .flatMap((document) => readException(document, scope.minor, errors) ?? [])
     .map((exception) => ({ exception, grant: new Grant(exception, scope, isNamed) }))
   const firstErrors = new Map<ScanException, ScanNotice>()
 
@@ -38,7 +38,7 @@ export function exceptionWaivers(
           .map(({ grant }) => grant.use(policy))[0]
     },
     finish: () => ({
-      faults,
+      errors,
       notices: loaded.flatMap(
         ({ exception, grant }) => firstErrors.get(exception) ?? grant.notices(),
       ),

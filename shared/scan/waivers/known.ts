@@ -16,7 +16,7 @@ const WAIVER: FindingWaiver = { by: 'baseline', reason: 'listed in the baseline'
 
 /** The findings that a baseline lists for the scanned files. */
 export function baselineWaivers(file: ScanFile, scope: WaiverScope): WaiverSource {
-  const { entries, faults } = readBaseline(file)
+  const { entries, errors } = readBaseline(file)
   const known = new Map(withinScope(entries, scope))
   const unjudged = new Set<WaivedObject>()
   return {
@@ -35,7 +35,7 @@ export function baselineWaivers(file: ScanFile, scope: WaiverScope): WaiverSourc
         const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again`
         return policies === '' ? [] : staleNotice(message, { file: file.name, line: 1, column: 1 })
       })
-      return { faults, notices: [...[...unjudged].map(unjudgedNotice), ...stale] }
+      return { errors, notices: [...[...unjudged].map(unjudgedNotice), ...stale] }
     },
   }
 }

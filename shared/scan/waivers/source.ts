@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../../apiserver/source.ts'
+import type { InputError, InputPlace } from '../../apiserver/source.ts'
 import type { ScanManifest } from '../input.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type {
@@ -28,7 +28,7 @@ export interface WaiverScope {
 }
 
 export interface WaiverRemarks {
-  faults: InputFault[]
+  errors: InputError[]
   notices: ScanNotice[]
 }
 

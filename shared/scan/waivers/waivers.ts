@@ -38,7 +38,7 @@ export async function loadWaivers(options: Options): Promise<Waivers> {
     finish() {
       const remarks = sources.map((source) => source.finish())
       return {
-        faults: remarks.flatMap(({ faults }) => faults),
+        errors: remarks.flatMap(({ errors }) => errors),
         notices: remarks.flatMap(({ notices }) => notices),
       }
     },

@@ -67,8 +67,8 @@ export async function findNewest<Content>(
 ): Promise<Examined<Content>> {
   const search = new Search(place)
   const result = await examineLayout(search.layout(), thorough)
-  const fault = result.fault ?? search.doubt
-  return { result: { ...result, ...(fault && { fault }) }, newest: search.newest }
+  const error = result.error ?? search.doubt
+  return { result: { ...result, ...(error && { error }) }, newest: search.newest }
 }
 
 /** Negative when `a` is the newer one, zero when nothing tells. */

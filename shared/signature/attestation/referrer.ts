@@ -118,7 +118,7 @@ async function readReferrer(
 
 /** The verdict on one referrer from its signatures. Throws when they could not be read. */
 function toVerdict(
-  { signer, candidates, fault, omitted }: LayoutResult,
+  { signer, candidates, error, omitted }: LayoutResult,
   about: Subject,
 ): SignatureVerdict {
   const decisive = candidates.find(({ verified }) => verified) ?? candidates[0]
@@ -133,7 +133,7 @@ function toVerdict(
       ...steps,
     }
   // Thrown instead of returned, so that the other referrers are still examined.
-  if (fault !== undefined) throw fault
+  if (error !== undefined) throw error
   if (omitted.length > 0)
     throw new AdmissionError('REGISTRY_TOO_LARGE', describeOmitted(omitted, about))
   const details = candidates.slice(0, 3).map(({ detail }) => detail)

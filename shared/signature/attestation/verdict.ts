@@ -26,7 +26,7 @@ export async function conclude<Content>(
   const [unread] = examined.flatMap(({ result, newest }) => {
     // The layers that a bound leaves out of a tag are the oldest.
     const isComplete = newest !== undefined && result.source === 'tag'
-    return result.fault ?? (isComplete ? [] : beyond(result, wanted))
+    return result.error ?? (isComplete ? [] : beyond(result, wanted))
   })
   const [newest] = examined.flatMap((each) => each.newest ?? []).sort(byAge)
   if (newest !== undefined) {

@@ -137,7 +137,7 @@ async function examine(
   })
 }
 
-/** The contract is "never throws", so even a fault of our own becomes a verdict. */
+/** The contract is "never throws", so even an error of our own becomes a verdict. */
 function inconclusive(thrown: unknown): AttestationVerification {
   const error = toAdmissionError(thrown, 'verifying attestations')
   return { status: 'inconclusive', error, candidates: [] }

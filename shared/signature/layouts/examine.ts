@@ -8,7 +8,7 @@ import {
 import type { FoundSignature, FoundSignatures, Omission } from '../content.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { Candidate, CheckStep, SignerIdentity } from '../types.ts'
-import { isContentFault } from '../untrusted.ts'
+import { isContentError } from '../untrusted.ts'
 
 /** The result of examining one layout. */
 export interface LayoutResult {
@@ -16,7 +16,7 @@ export interface LayoutResult {
   signer?: string
   candidates: Candidate[]
   /** The first error that may have hidden a valid signature. */
-  fault?: AdmissionError
+  error?: AdmissionError
   omitted: Omission[]
   /** The quoted types of attestations that were not asked for. */
   others: string[]
@@ -149,7 +149,7 @@ function record<Content>(
     const checks = thorough ? { ...outcome.identity, checks: stepsOf(outcome, detail) } : {}
     result.candidates.push({ ...candidate, ...checks })
     if (outcome.kind === 'verified') result.signer ??= outcome.signer
-    if (outcome.kind === 'inconclusive') result.fault ??= outcome.error
+    if (outcome.kind === 'inconclusive') result.error ??= outcome.error
   } else {
     result.omitted.push(...outcome.omitted)
     return outcome.signatures
@@ -164,7 +164,7 @@ function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly Ch
 }
 
 /**
- * Records an error. A content fault only rejects its signature, since anyone with push access can
+ * Records an error. A content error only rejects its signature, since anyone with push access can
  * cause one. Any other error may have hidden a valid signature.
  */
 function recordError(
@@ -173,11 +173,11 @@ function recordError(
   { result, thorough, isTooLargeUnread }: Recording,
 ): void {
   const isContent =
-    isContentFault(error) && !(isTooLargeUnread && error.code === 'REGISTRY_TOO_LARGE')
+    isContentError(error) && !(isTooLargeUnread && error.code === 'REGISTRY_TOO_LARGE')
   const detail = truncate(isContent ? error.message : describeError(error))
   const checks = thorough ? { checks: [{ check: 'content', passed: false, detail }] } : {}
   result.candidates.push({ ...where, verified: false, detail, ...checks })
-  if (!isContent) result.fault ??= error
+  if (!isContent) result.error ??= error
 }
 
 /** Details are cached with the verdict, and may quote certificate names of any length. */

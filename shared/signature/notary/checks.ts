@@ -27,7 +27,7 @@ const ALGORITHMS: Readonly<
 }
 
 /** Why a check failed, or the detail of its success. */
-export type NotaryCheckResult = { fault: string } | { passed: string }
+export type NotaryCheckResult = { failure: string } | { passed: string }
 
 /** State shared by the checks of one signature. */
 export interface NotaryExamination {
@@ -39,7 +39,7 @@ export interface NotaryExamination {
 }
 
 /** Integrity, which no level relaxes: algorithm, signature, target artifact and chain profile. */
-export async function integrityFault(
+export async function integrityFailure(
   envelope: NotaryEnvelope,
   artifact: Descriptor,
 ): Promise<string | undefined> {
@@ -76,12 +76,12 @@ export async function checkAuthenticity({
   envelope,
   policy,
 }: NotaryExamination): Promise<NotaryCheckResult> {
-  const fault = whyNotAnchored(envelope, policy)
-  if (fault !== undefined) return { fault }
+  const failure = whyNotAnchored(envelope, policy)
+  if (failure !== undefined) return { failure }
   const [leaf] = envelope.certificates
   return leaf !== undefined && isTrustedIdentity(leaf.subject, policy.trustedIdentities)
     ? { passed: `${signerOf(envelope)} is trusted` }
-    : { fault: `${signerOf(envelope)} is not a trusted identity` }
+    : { failure: `${signerOf(envelope)} is not a trusted identity` }
 }
 
 /** The chain was valid at a trusted time: the signing authority's, a timestamp's, or now. */
@@ -93,14 +93,14 @@ export async function checkAuthenticTimestamp(
   if (scheme === 'notary.x509.signingAuthority') {
     return areValidAt(certificates, signingTime)
       ? { passed: 'certificates were valid at the time the signing authority gives' }
-      : { fault: 'a certificate was not valid at the time the signing authority gives' }
+      : { failure: 'a certificate was not valid at the time the signing authority gives' }
   }
   const validNow = areValidAt(certificates, now)
   const { tsa } = policy.trustStores
   if (tsa === undefined || (policy.verifyTimestamp === 'afterCertExpiry' && validNow)) {
     return validNow
       ? { passed: 'certificates are valid now' }
-      : { fault: 'a certificate is not valid now, and no timestamp says it was' }
+      : { failure: 'a certificate is not valid now, and no timestamp says it was' }
   }
   return checkCountersignature(examination, tsa)
 }
@@ -111,12 +111,12 @@ async function checkCountersignature(
 ): Promise<NotaryCheckResult> {
   const { envelope } = examination
   const { timestampToken, signature, certificates } = envelope
-  if (timestampToken === undefined) return { fault: 'there is no timestamp' }
+  if (timestampToken === undefined) return { failure: 'there is no timestamp' }
   const timestamp = await checkTimestamp(timestampToken, signature, anchors)
-  if (!timestamp.valid) return { fault: `the timestamp: ${timestamp.reason}` }
+  if (!timestamp.valid) return { failure: `the timestamp: ${timestamp.reason}` }
   const { earliest, latest, chain } = timestamp
   if (!areValidAt(certificates, earliest) || !areValidAt(certificates, latest)) {
-    return { fault: 'a certificate was not valid at the time of the timestamp' }
+    return { failure: 'a certificate was not valid at the time of the timestamp' }
   }
   examination.stamped = { chain, at: latest }
   return { passed: `certificates were valid at ${new Date(latest).toISOString()}` }
@@ -129,7 +129,7 @@ export async function checkExpiry({
 }: NotaryExamination): Promise<NotaryCheckResult> {
   if (expiry === undefined) return { passed: 'the signature does not expire' }
   const at = new Date(expiry).toISOString()
-  return now <= expiry ? { passed: `it expires ${at}` } : { fault: `it expired ${at}` }
+  return now <= expiry ? { passed: `it expires ${at}` } : { failure: `it expired ${at}` }
 }
 
 /**
@@ -145,7 +145,8 @@ export async function checkRevocation({
   const { revocation } = policy
   if (revocation.mode === 'skip') return { passed: 'revocation is not asked about' }
   // Lookups follow URLs in the certificates, so never those of an untrusted chain.
-  if (whyNotAnchored(envelope, policy)) return { fault: 'nobody is asked about an untrusted chain' }
+  if (whyNotAnchored(envelope, policy))
+    return { failure: 'nobody is asked about an untrusted chain' }
   const statuses = await Promise.all([
     statusOf(revocation, envelope.certificates, stamped?.at),
     ...(stamped ? [statusOf(revocation, stamped.chain)] : []),
@@ -153,7 +154,7 @@ export async function checkRevocation({
   const by = (wanted: RevocationStatus['status']) =>
     statuses.find(({ status }) => status === wanted)?.detail
   const revoked = by('revoked')
-  if (revoked !== undefined) return { fault: revoked }
+  if (revoked !== undefined) return { failure: revoked }
   const cutShort = statuses.find((each) => each.status === 'unknown' && each.isCutShort)
   const doubt = cutShort?.detail ?? by('unknown')
   if (doubt === undefined) return { passed: by('good') ?? '' }

@@ -24,8 +24,8 @@ export async function whyNotSigningChain(
 ): Promise<string | undefined> {
   const [leaf] = chain
   if (leaf === undefined) return 'there is no certificate'
-  const fault = whyNotLeaf(leaf) ?? whyNotSigningPurpose(leaf)
-  if (fault !== undefined) return fault
+  const failure = whyNotLeaf(leaf) ?? whyNotSigningPurpose(leaf)
+  if (failure !== undefined) return failure
   for (const [depth, authority] of chain.slice(1).entries()) {
     const why = whyNotAuthority(authority, depth) ?? whyNotMarked(authority)
     if (why !== undefined) return why

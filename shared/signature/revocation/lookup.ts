@@ -2,7 +2,7 @@ import { type Bytes, concat, sha256, toBase64, toHex } from '../../bytes.ts'
 import { Cache } from '../../cache.ts'
 import { AdmissionError } from '../../errors.ts'
 import { REJECTION_TTL_MS } from '../../limits/cache.ts'
-import { SILENT_AFTER_MS } from '../../limits/registry.ts'
+import { UNRESPONSIVE_AFTER_MS } from '../../limits/registry.ts'
 import {
   CRL_TIMEOUT_MS,
   MAX_CRL_BYTES,
@@ -138,7 +138,7 @@ class ReviewSource implements RevocationSource {
     }
     if (doubts.length === 0) return unknown('it names no address that can be asked')
     // Whoever writes a Pod can use up its review. A responder that hangs is still to blame.
-    const wasLate = this.#review.signal.aborted && this.#now() - since < SILENT_AFTER_MS
+    const wasLate = this.#review.signal.aborted && this.#now() - since < UNRESPONSIVE_AFTER_MS
     const isCutShort = wasLate || this.#isBudgetSpent
     return { status: 'unknown', detail: doubts.join('; '), ...(isCutShort && { isCutShort }) }
   }

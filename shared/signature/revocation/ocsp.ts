@@ -91,13 +91,13 @@ export async function readOcsp(bytes: Bytes, query: OcspQuery): Promise<Certific
   const certificates = response.optional(0xa0)
   response.end()
   const parsed = parseData(data.content)
-  const fault = await whyNotAuthorised(
+  const error = await whyNotAuthorised(
     parsed.responder,
     { message: data.whole, ...signed },
     certificates ? parseCertificates(certificates.content) : [],
     query,
   )
-  return fault === undefined ? statusOf(parsed, query) : unknown(fault)
+  return error === undefined ? statusOf(parsed, query) : unknown(error)
 }
 
 /** The responder's Name, or the SHA-1 of its public key. */
@@ -138,18 +138,18 @@ async function whyNotAuthorised(
   certificates: readonly Certificate[],
   query: OcspQuery,
 ): Promise<string | undefined> {
-  let fault = 'the OCSP response is signed by another responder'
+  let error = 'the OCSP response is signed by another responder'
   for (const candidate of [query.issuer, ...certificates]) {
     if (!(await isNamed(candidate, id))) continue
     if (!(await isSignedBy(candidate.spki, signed.message, signed))) {
-      fault = 'the OCSP response is not signed by who it says'
+      error = 'the OCSP response is not signed by who it says'
       continue
     }
     const why = candidate === query.issuer ? undefined : await whyNotResponder(candidate, query)
     if (why === undefined) return undefined
-    fault = `the responder ${why}`
+    error = `the responder ${why}`
   }
-  return fault
+  return error
 }
 
 async function isNamed(candidate: Certificate, id: ResponderId): Promise<boolean> {

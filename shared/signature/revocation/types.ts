@@ -6,7 +6,7 @@ export type RevocationMode = 'skip' | 'softfail' | 'strict'
 interface UnknownStatus {
   status: 'unknown'
   detail: string
-  /** The review ran out of time or bytes, through no fault of a responder. No mode forgives that. */
+  /** The review ran out of time or bytes, through no error of a responder. No mode forgives that. */
   isCutShort?: true
 }
 

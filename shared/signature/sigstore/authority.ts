@@ -121,7 +121,7 @@ export async function chainOf(
 
 /**
  * Follows the issuers' names from the leaf, and names the first that no known certificate bears.
- * Undefined if they lead to a trusted one, so that the fault is another.
+ * Undefined if they lead to a trusted one, so that the error is another.
  */
 export function whyUnchained(
   leaf: Certificate,

@@ -6,7 +6,7 @@ import { printName } from '../x509/name.ts'
 import { chainOf, whyUnchained } from './authority.ts'
 import { identityOf } from './fulcio.ts'
 import { Refusal } from './refusal.ts'
-import { sctFault } from './sct.ts'
+import { sctError } from './sct.ts'
 import { refuseUnsupportedKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
 import type { Expectation, SigstoreSigner, Trust } from './types.ts'
@@ -22,8 +22,8 @@ export async function verifyCertificateChain(
   signing: SigningTimes,
   expected: Expectation,
 ): Promise<readonly Certificate[]> {
-  const fault = profileFault(certificate, 'identity' in expected.signer)
-  if (fault !== undefined) throw new Refusal(`certificate ${fault}`)
+  const error = profileError(certificate, 'identity' in expected.signer)
+  if (error !== undefined) throw new Refusal(`certificate ${error}`)
   const lapse = signing.times.map((at) => lapseOf(certificate, at)).find(Boolean)
   if (lapse !== undefined) {
     const { unwitnessed } = signing
@@ -51,8 +51,8 @@ export async function verifyScts(
   { certificateLogs, thresholds }: Trust,
 ): Promise<void> {
   const [, issuer = certificate] = chain
-  const fault = await sctFault(certificate, issuer, certificateLogs, thresholds.certificateLogs)
-  if (fault !== undefined) throw new Refusal(`certificate is not trusted: ${fault}`)
+  const error = await sctError(certificate, issuer, certificateLogs, thresholds.certificateLogs)
+  if (error !== undefined) throw new Refusal(`certificate is not trusted: ${error}`)
 }
 
 /**
@@ -80,7 +80,7 @@ export function verifyIdentity(
   return found
 }
 
-function profileFault(certificate: Certificate, isIdentity: boolean): string | undefined {
+function profileError(certificate: Certificate, isIdentity: boolean): string | undefined {
   const { basicConstraints, keyUsage, extendedKeyUsage, unhandled } = certificate
   if (isSelfIssued(certificate)) return 'is a root, expected one of a signer'
   if (basicConstraints?.ca === true) return 'is one of an authority, expected one of a signer'

@@ -9,7 +9,7 @@ import { readLayerEvidence } from './layer.ts'
 import type { ExpectedEntry } from './log-body.ts'
 import { Refusal } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
-import { subjectFault } from './statement.ts'
+import { subjectError } from './statement.ts'
 import type { Artifact, Expectation, OpenedBundle, Trust } from './types.ts'
 
 /** A parsed signature with its evidence, whether from a Sigstore bundle or a cosign layer. */
@@ -78,8 +78,8 @@ async function verifyContent(
   if ('envelope' in content) {
     const { payload, message, signature } = content.envelope
     await verifySignature(signerKey, message, signature)
-    const fault = await subjectFault(payload, digestOf)
-    if (fault !== undefined) throw new Refusal(fault)
+    const error = await subjectError(payload, digestOf)
+    if (error !== undefined) throw new Refusal(error)
     return { signature, verifiers, messageDigest: hasher(message), payloadDigest: hasher(payload) }
   }
   const { signature, digest } = content.message

@@ -31,7 +31,7 @@ interface Sct {
  * Why the certificate has valid SCTs from fewer than `wanted` distinct trusted CT logs, or
  * undefined. SCTs of unknown logs are ignored. Throws `SIGNATURE_MALFORMED`.
  */
-export async function sctFault(
+export async function sctError(
   certificate: Certificate,
   issuer: Certificate,
   logs: readonly CertificateLog[],
@@ -39,23 +39,23 @@ export async function sctFault(
 ): Promise<string | undefined> {
   if (wanted === 0) return undefined
   const seen = new Set<string>()
-  let fault = ''
+  let error = ''
   const list = certificate.values.get(SCT_LIST)
   const entry = list && precertificateEntry(certificate, issuer)
   for (const each of list === undefined ? [] : readScts(list)) {
     for (const log of logs.filter(({ id }) => equal(id, each.logId))) {
       if (entry === undefined || !isWithin(log, milliseconds(each.time))) {
-        fault = ': a log key was not valid when it saw the certificate'
+        error = ': a log key was not valid when it saw the certificate'
       } else if (
         (await log.key.verify(signedBytes(each, entry), each.signature, 'sha256')) === undefined
       ) {
-        fault = ': a signed certificate timestamp does not verify'
+        error = ': a signed certificate timestamp does not verify'
       } else seen.add(toHex(log.id))
     }
   }
   return seen.size >= wanted
     ? undefined
-    : `seen by ${seen.size} known certificate logs, expected ${wanted}${fault}`
+    : `seen by ${seen.size} known certificate logs, expected ${wanted}${error}`
 }
 
 /** The entry that CT logs sign: the issuer's key hash and the TBSCertificate without its SCTs. */

@@ -1,7 +1,7 @@
 import { type Bytes, toHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
-import { isContentFault, malformed } from '../untrusted.ts'
+import { isContentError, malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { areValidAt, buildChain } from '../x509/chain.ts'
 import { TIME_STAMPING } from '../x509/leaf.ts'
@@ -60,7 +60,7 @@ export async function verifyTimestamp(
     return { refused }
   } catch (thrown) {
     const isPublished =
-      thrown instanceof AdmissionError && (isContentFault(thrown) || thrown.code === 'KEY_INVALID')
+      thrown instanceof AdmissionError && (isContentError(thrown) || thrown.code === 'KEY_INVALID')
     if (!isPublished) throw thrown
     return { refused: `timestamp: ${thrown.message}` }
   }

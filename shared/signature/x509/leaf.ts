@@ -24,8 +24,8 @@ export const TIME_STAMPING = '1.3.6.1.5.5.7.3.8'
  * key usage, and critical.
  */
 export function whyNotTimestamper(certificate: Certificate): string | undefined {
-  const fault = whyNotLeaf(certificate)
-  if (fault !== undefined) return fault
+  const error = whyNotLeaf(certificate)
+  if (error !== undefined) return error
   const { critical, purposes = [] } = certificate.extendedKeyUsage ?? { critical: false }
   if (critical && purposes.length === 1 && purposes[0] === TIME_STAMPING) return undefined
   return `${printName(certificate.subject)} is not for timestamps only`

@@ -91,8 +91,8 @@ export async function checkSigner(
   if (!equal(imprint, await digestOf(hash, message))) return no('it is about other bytes')
   const signed = await checkSignedData(data, pinned)
   if (!signed.valid) return signed
-  const fault = whyNotTimestamper(signed.signer)
-  if (fault !== undefined) return no(fault)
+  const error = whyNotTimestamper(signed.signer)
+  if (error !== undefined) return no(error)
   if (authority && !sameName(authority, signed.signer.subject)) {
     return no('it names another authority than its signer')
   }

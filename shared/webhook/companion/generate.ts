@@ -11,12 +11,12 @@ import { failedOpenWarning } from './failed-open.ts'
 import type { CompanionBinding, CompanionPolicy } from './objects.ts'
 
 /**
- * The policies and bindings that accompany the webhooks, with notes on their limits, and faults.
+ * The policies and bindings that accompany the webhooks, with notes on their limits, and errors.
  */
 export interface Companion {
   objects: readonly (CompanionPolicy | CompanionBinding)[]
   notes: readonly WebhookNote[]
-  faults: readonly WebhookNote[]
+  errors: readonly WebhookNote[]
 }
 
 /**
@@ -65,7 +65,7 @@ export async function companionPolicies(
       message: 'no mutating webhook fails open, so that there is nothing to show',
     })
   }
-  return { objects, notes, faults: await expressionFaults(objects, options) }
+  return { objects, notes, errors: await expressionErrors(objects, options) }
 }
 
 /**
@@ -78,7 +78,7 @@ function mayLeaveOutUpdates({ rules, matchConditions = [], objectSelector }: Web
 }
 
 /** Compiles the generated expressions as the API server would, and returns the errors. */
-async function expressionFaults(
+async function expressionErrors(
   objects: Companion['objects'],
   { minor }: WebhookOptions,
 ): Promise<WebhookNote[]> {

@@ -88,11 +88,11 @@ describe('build leaves alone what is in the way', () => {
     const before = await all(out)
     const { code, out: printed, err } = await build(out)
     // The config's placeholder endpoint is told first.
-    const fault = err.replace(/^notes on .*\n +endpoint .* is a placeholder.*\n/, '')
-    expect({ code, printed, fault }).toEqual({
+    const error = err.replace(/^notes on .*\n +endpoint .* is a placeholder.*\n/, '')
+    expect({ code, printed, error }).toEqual({
       code: 2,
       printed: '',
-      fault: `countersign build: --out ${JSON.stringify(out)}: ${path.join(out, at)} ${reason}\n`,
+      error: `countersign build: --out ${JSON.stringify(out)}: ${path.join(out, at)} ${reason}\n`,
     })
     expect(await all(out)).toEqual(before)
   })
@@ -148,9 +148,9 @@ test('faults of the config and of the policies are told at once, and nothing is 
   await cp(path.join(policies, 'shop-images.yaml'), path.join(policies, 'twice.yaml'))
   const out = path.join(folder, 'out')
   const { code, err } = await countersign(['build', '--config', config, '--out', out])
-  const [first, ...faults] = err.trimEnd().split('\n')
+  const [first, ...errors] = err.trimEnd().split('\n')
   expect([code, first]).toEqual([2, `countersign build: ${config} and its policies: 3 faults`])
-  expect(faults).toEqual([
+  expect(errors).toEqual([
     expect.stringMatching(
       /countersign\.yaml:\d+:\d+ {2}endpont: unknown key; did you mean "endpoint"/,
     ),

@@ -135,10 +135,10 @@ describe('registries', () => {
     ['is down', { kind: 'down' }, /./],
     ['refuses', { kind: 'status', status: 403 }, /./],
     ['fails on signatures alone', { kind: 'status', status: 500 }, /\.sig$/],
-  ] as const)('one that %s is unknown, also under Ignore', async (_, fault, on) => {
+  ] as const)('one that %s is unknown, also under Ignore', async (_, error, on) => {
     const { scan, registry, change } = await project()
     change({ failurePolicy: 'Ignore' })
-    registry.faults.add(fault, { on })
+    registry.errors.add(error, { on })
     expect((await scan('@signed @pinned @unsigned --images')).verdicts).toBe(
       'unknown unknown unknown',
     )
@@ -187,9 +187,9 @@ describe("a project's policies", () => {
     write('policies/unlisted.yaml', [imagePolicy('unlisted', 'false')])
     write('given', [imagePolicy('given', 'true'), imagePolicy('unlisted', 'false')])
     write('copy', read(POLICY))
-    const { policies, faults } = await scan('@signed @given @copy')
+    const { policies, faults: errors } = await scan('@signed @given @copy')
     expect(policies.map(({ name }) => name).sort()).toEqual(['given', 'signed-images'])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
   })
 
   test.each([
@@ -198,7 +198,7 @@ describe("a project's policies", () => {
   ])('%s is a fault', async (_, file, name, message) => {
     const { scan, write } = await project()
     write(file, [imagePolicy(name, 'true')])
-    const { faults, exitCode } = await scan(`@signed @${file}`)
-    expect([exitCode, faults[0]?.message]).toEqual([2, expect.stringContaining(message)])
+    const { faults: errors, exitCode } = await scan(`@signed @${file}`)
+    expect([exitCode, errors[0]?.message]).toEqual([2, expect.stringContaining(message)])
   })
 })

@@ -228,8 +228,8 @@ describe('dev', () => {
     stop = new AbortController()
     await start()
     const ca = await readFile(path.join(folder, 'state/ca.pem'), 'utf8')
-    const reviewPlugin = { url: urlOf('images') }
-    const server = createApiServer({ ca, reviewPlugin, now: Date.now })
+    const imagePolicyWebhook = { url: urlOf('images') }
+    const server = createApiServer({ ca, imagePolicyWebhook, now: Date.now })
     const submitImage = async (image: string) => {
       const metadata = { name: 'web', namespace: 'shop' }
       const spec = { containers: [{ name: 'a', image }] }

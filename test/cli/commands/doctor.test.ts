@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -60,7 +60,7 @@ afterEach(async () => {
 })
 
 /** What stands between a caller and the functions. */
-interface Faults {
+interface Diagnostics {
   certificates?: DevCertificates
   delayMs?: number
   /** The Date header, milliseconds from now. */
@@ -74,14 +74,14 @@ interface Faults {
   answers?: string[]
 }
 
-/** The functions of the files as they are now, behind a door with these faults. Gives its URL. */
-async function deploy(faults: Faults = {}): Promise<string> {
+/** The functions of the files as they are now, behind a door with these errors. Gives its URL. */
+async function deploy(errors: Diagnostics = {}): Promise<string> {
   const app = await appOf(path.join(folder, 'countersign.yaml'), 7_000_000)
-  const { key, cert } = faults.certificates ?? own
+  const { key, cert } = errors.certificates ?? own
   const server: Server = createServer({ key, cert }, async (request, response) => {
     const chunks: Buffer[] = []
     for await (const chunk of request) chunks.push(chunk)
-    if (faults.hangUp?.(request.url ?? '')) {
+    if (errors.hangUp?.(request.url ?? '')) {
       request.socket.destroy()
       return
     }
@@ -89,8 +89,8 @@ async function deploy(faults: Faults = {}): Promise<string> {
     const url = `https://door.example${request.url}`
     const headers = { 'content-type': request.headers['content-type'] ?? '' }
     const init = { method: request.method ?? 'GET', headers }
-    const own = faults.answer?.(request.url ?? '')
-    const isTooLarge = body.length > (faults.maxBodyBytes ?? Number.POSITIVE_INFINITY)
+    const own = errors.answer?.(request.url ?? '')
+    const isTooLarge = body.length > (errors.maxBodyBytes ?? Number.POSITIVE_INFINITY)
     const answer =
       own !== undefined || isTooLarge
         ? typeof own === 'string'
@@ -102,13 +102,13 @@ async function deploy(faults: Faults = {}): Promise<string> {
             {},
           )
     const text = await answer.text()
-    faults.answers?.push(text)
-    if (faults.skewMs !== undefined) {
-      response.setHeader('date', new Date(Date.now() + faults.skewMs).toUTCString())
+    errors.answers?.push(text)
+    if (errors.skewMs !== undefined) {
+      response.setHeader('date', new Date(Date.now() + errors.skewMs).toUTCString())
     }
     const send = () => response.writeHead(answer.status).end(text)
-    if (faults.delayMs === undefined) send()
-    else setTimeout(send, faults.delayMs)
+    if (errors.delayMs === undefined) send()
+    else setTimeout(send, errors.delayMs)
   })
   return listening(server)
 }
@@ -255,70 +255,70 @@ describe('doctor', () => {
 
   test.each<{
     name: string
-    faults: () => Promise<Faults>
+    errors: () => Promise<Diagnostics>
     check: string
     status: string
     found: RegExp
   }>([
     {
       name: 'a function that is slow',
-      faults: async () => ({ delayMs: 600 }),
+      errors: async () => ({ delayMs: 600 }),
       check: 'latency',
       status: 'warn',
       found: /slowest \d+ ms of 2; validate may take 1 s, mutate 10 s$/,
     },
     {
       name: 'a function slower than its timeout',
-      faults: async () => ({ delayMs: 1100 }),
+      errors: async () => ({ delayMs: 1100 }),
       check: 'latency',
       status: 'fail',
       found: /slowest 1\d\d\d ms/,
     },
     {
       name: 'a clock that is a little off',
-      faults: async () => ({ skewMs: -15_000 }),
+      errors: async () => ({ skewMs: -15_000 }),
       check: 'clock',
       status: 'warn',
       found: /^-1[456] s from the clock of this machine$/,
     },
     {
       name: 'a clock that is off by hours',
-      faults: async () => ({ skewMs: 7_200_000 }),
+      errors: async () => ({ skewMs: 7_200_000 }),
       check: 'clock',
       status: 'fail',
       found: /^7(199|200) s from/,
     },
     {
       name: 'a door that takes small bodies only',
-      faults: async () => ({ maxBodyBytes: 1_000_000 }),
+      errors: async () => ({ maxBodyBytes: 1_000_000 }),
       check: 'body',
       status: 'fail',
       found: /^a review of 3 MiB gets HTTP 413$/,
     },
     {
       name: 'a door that lets in anybody',
-      faults: async () => ({ answer: (where) => (where.includes('/v1/') ? 200 : undefined) }),
+      errors: async () => ({ answer: (where) => (where.includes('/v1/') ? 200 : undefined) }),
       check: 'auth',
       status: 'fail',
       found: /^a wrong token gets HTTP 200 in place of 404$/,
     },
     {
       name: 'a door without health routes',
-      faults: async () => ({ answer: (where) => (where.endsWith('z') ? 403 : undefined) }),
+      errors: async () => ({ answer: (where) => (where.endsWith('z') ? 403 : undefined) }),
       check: 'health',
       status: 'warn',
       found: /^\/livez 403, \/readyz 403$/,
     },
     {
       name: 'an instance that is not ready',
-      faults: async () => ({ answer: (where) => (where === '/readyz' ? 503 : undefined) }),
+      errors: async () => ({ answer: (where) => (where === '/readyz' ? 503 : undefined) }),
       check: 'health',
       status: 'fail',
       found: /^\/livez 200, \/readyz 503$/,
     },
     {
       name: 'a door that fails now and then',
-      faults: async () => {
+      errors: async () => {
         let reviews = 0
         const isThird = (where: string) => where.includes('/validate?') && ++reviews === 3
         return { answer: (where) => (isThird(where) ? 502 : undefined) }
@@ -329,13 +329,13 @@ describe('doctor', () => {
     },
     {
       name: 'a function of one phase',
-      faults: async () => ({ answer: (where) => (where.includes('/mutate') ? 404 : undefined) }),
+      errors: async () => ({ answer: (where) => (where.includes('/mutate') ? 404 : undefined) }),
       check: 'mutate',
       status: 'fail',
       found: /^HTTP 404$/,
     },
-  ])('sees $name', async ({ faults, check, status, found }) => {
-    const { code, of } = await doctor(await deploy(await faults()))
+  ])('sees $name', async ({ errors, check, status, found }) => {
+    const { code, of } = await doctor(await deploy(await errors()))
     expect(of(check)).toMatchObject({ status, found: expect.stringMatching(found) })
     expect(of(check)?.fix).toMatch(/\S/)
     expect(code).toBe(status === 'fail' ? 1 : 0)
@@ -476,13 +476,13 @@ describe('doctor', () => {
 
   describe('an endpoint with a host for each function', () => {
     /** A config whose functions are behind these doors, and what it finds. */
-    async function doctorAt(doors: { mutate: Faults; validate: Faults }) {
+    async function doctorAt(doors: { mutate: Diagnostics; validate: Diagnostics }) {
       const [mutate, validate] = [await deploy(doors.mutate), await deploy(doors.validate)]
       const each = `endpoint: { mutate: '${mutate}/', validate: '${validate}' }`
       await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, each))
       return { ...(await doctor(undefined)), mutate, validate }
     }
-    const only = (phase: string): Faults => ({
+    const only = (phase: string): Diagnostics => ({
       answer: (where) => (where.endsWith('z') || where.includes(`/${phase}`) ? undefined : 404),
     })
 
@@ -1085,15 +1085,15 @@ describe('doctor with a registry', () => {
   interface Setting {
     /** The repository of `--image`; without it, doctor makes one up. */
     image?: string
-    fault?: RegistryFault
+    error?: InjectedFailure
     on?: RegExp
     action?: string
     mode?: string
     isAllowed?: boolean
   }
 
-  async function statuses(setting: Setting, faults?: Faults) {
-    const { image, fault, on = /./, action = 'Deny', mode = 'enforce', isAllowed = true } = setting
+  async function statuses(setting: Setting, errors?: Diagnostics) {
+    const { image, error, on = /./, action = 'Deny', mode = 'enforce', isAllowed = true } = setting
     const { host } = world.registry
     const spec = `  validationActions: [${action}]\n  matchImageReferences: [{ glob: "${host}/shop/*" }]`
     await writeFile(path.join(folder, 'policies/names.yaml'), policyText(world.keys, { spec }))
@@ -1104,34 +1104,34 @@ describe('doctor with a registry', () => {
 registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
 `,
     )
-    if (fault !== undefined) world.registry.faults.add(fault, { on })
+    if (error !== undefined) world.registry.errors.add(error, { on })
     const args = image === undefined ? [] : ['--image', `${host}/shop/${image}:1.0`]
-    const { code, of } = await doctor(await deploy(faults), ...args)
+    const { code, of } = await doctor(await deploy(errors), ...args)
     return [code, of('validate')?.status, of('image-review')?.status]
   }
 
-  const answers = (status: number): RegistryFault => ({ kind: 'status', status })
+  const answers = (status: number): InjectedFailure => ({ kind: 'status', status })
   const BASIC = { ...answers(401), headers: { 'www-authenticate': 'Basic realm="r"' } }
 
   test.each<[string, string, Setting]>([
     ['ok', 'a signed image', { image: 'signed' }],
     ['warn', 'an unsigned image', { image: 'unsigned' }],
     ['fail', 'an image that does not exist', { image: 'absent' }],
-    ['fail', 'a missing login', { image: 'signed', fault: BASIC }],
-    ['fail', 'a refused login', { image: 'signed', fault: answers(403) }],
+    ['fail', 'a missing login', { image: 'signed', error: BASIC }],
+    ['fail', 'a refused login', { image: 'signed', error: answers(403) }],
     [
       'fail',
       'signatures that cannot be read',
-      { image: 'signed', fault: answers(500), on: /sig$/ },
+      { image: 'signed', error: answers(500), on: /sig$/ },
     ],
     ['fail', 'a host that is not allowed', { image: 'signed', isAllowed: false }],
-    ['fail', 'an error under Audit', { image: 'signed', fault: BASIC, action: 'Audit' }],
-    ['fail', 'an error under Warn', { image: 'signed', fault: BASIC, action: 'Warn' }],
-    ['fail', 'an error in audit mode', { image: 'signed', fault: BASIC, mode: 'audit' }],
+    ['fail', 'an error under Audit', { image: 'signed', error: BASIC, action: 'Audit' }],
+    ['fail', 'an error under Warn', { image: 'signed', error: BASIC, action: 'Warn' }],
+    ['fail', 'an error in audit mode', { image: 'signed', error: BASIC, mode: 'audit' }],
     ['ok', 'its own image, which does not exist', {}],
-    ['warn', 'its own image, which the registry hides', { fault: answers(403) }],
-    ['fail', 'its own image and a missing login', { fault: BASIC }],
-    ['fail', 'its own image and a registry that is down', { fault: { kind: 'down' } }],
+    ['warn', 'its own image, which the registry hides', { error: answers(403) }],
+    ['fail', 'its own image and a missing login', { error: BASIC }],
+    ['fail', 'its own image and a registry that is down', { error: { kind: 'down' } }],
   ])('says %s of %s', async (status, _, setting) => {
     const [code, validate] = await statuses(setting)
     expect([code, validate]).toEqual([status === 'fail' ? 1 : 0, status])
@@ -1147,8 +1147,8 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
 
   test.each<[string, Setting]>([
     ['ok', {}],
-    ['fail', { fault: answers(500) }],
-    ['fail', { fault: answers(500), action: 'Audit' }],
+    ['fail', { error: answers(500) }],
+    ['fail', { error: answers(500), action: 'Audit' }],
   ])('says %s of an image review with %j', async (status, setting) => {
     const [, , review] = await statuses({ image: 'signed', on: /sig$/, ...setting })
     expect(review).toBe(status)

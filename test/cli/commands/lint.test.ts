@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import type { Diagnostic } from '#cli/commands/lint/diagnostics.ts'
+import type { LintDiagnostic } from '#cli/commands/lint/diagnostics.ts'
 import { countersign } from '../harness.ts'
 
 let folder: string
@@ -118,7 +118,7 @@ spec:
     const { findings } = JSON.parse(out)
     const told = findings.filter(({ message }: { message: string }) => message.includes('Kyverno '))
     expect(
-      told.map(({ file, line, path: where }: Diagnostic) => `${file}:${line} ${where}`),
+      told.map(({ file, line, path: where }: LintDiagnostic) => `${file}:${line} ${where}`),
     ).toEqual(
       expect.arrayContaining([
         '@/a.yaml:14 spec.attestors[0].cosign.keyless.identities[0].subjectExpression',
@@ -266,7 +266,7 @@ clusters: [ { name: prod, tokens: [], colour: red } ]
       { 'c.yaml': config('eu-central-1'), ...files },
       ...['--config', '@/c.yaml', '-o', 'json'],
     )
-    const paths = (out: string) => JSON.parse(out).findings.map(({ path }: Diagnostic) => path)
+    const paths = (out: string) => JSON.parse(out).findings.map(({ path }: LintDiagnostic) => path)
     expect(both.code).toBe(1)
     expect(paths(both.out)).toEqual([
       'endpoint',

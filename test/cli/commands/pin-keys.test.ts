@@ -91,7 +91,7 @@ describe('build --pin-keys', () => {
     }
     await expect(pinKeys(world.deployment, { kms: failing, now })).rejects.toMatchObject({
       code,
-      faults: [{ message: 'no key' }],
+      errors: [{ message: 'no key' }],
     })
   })
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { faultList, printError } from '#cli/common/output.ts'
+import { listErrors, printError } from '#cli/common/output.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { countersign, recorder } from '../harness.ts'
 
@@ -132,15 +132,15 @@ describe('printError', () => {
   }
 
   test('is one line and the faults with their places', () => {
-    const faults = [
+    const errors = [
       { path: 'a.yaml:3:5', message: 'expected a string,\n found a number' },
       { path: 'a.yaml:9:1', message: 'unknown field "x"' },
     ]
-    expect(printed(new AdmissionError('CONFIG_INVALID', 'a.yaml: 2 faults', { faults }))).toEqual({
+    expect(printed(new AdmissionError('CONFIG_INVALID', 'a.yaml: 2 faults', { errors }))).toEqual({
       code: 2,
       err: 'countersign build: a.yaml: 2 faults\n  a.yaml:3:5  expected a string, found a number\n  a.yaml:9:1  unknown field "x"\n',
     })
-    expect(faultList([])).toBe('')
+    expect(listErrors([])).toBe('')
   })
 
   test.each([

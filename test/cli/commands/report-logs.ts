@@ -7,13 +7,13 @@ export async function* streamOf(content: string | Uint8Array, size = 65_536) {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
 }
 
-/** The events of a log, and its faults as `line: message`. */
+/** The events of a log, and its errors as `line: message`. */
 export async function readBytes(content: string | Uint8Array, size?: number) {
-  const found = { events: [] as PolicyEvent[], faults: [] as string[] }
+  const found = { events: [] as PolicyEvent[], errors: [] as string[] }
   await readLog(streamOf(content, size), {
     event: (event) => found.events.push(event),
     decision: () => undefined,
-    fault: (message, line) => found.faults.push(`${line ?? 'file'}: ${message}`),
+    addError: (message, line) => found.errors.push(`${line ?? 'file'}: ${message}`),
   })
   return found
 }

@@ -70,7 +70,7 @@ describe('events are read', () => {
     ['in UTF-16 without a mark', utf16(log)],
   ])('%s, wherever the chunks end', async (_, content) => {
     for (const size of [1, 7, 300, 65_536]) {
-      expect(await readBytes(content, size)).toMatchObject({ events, faults: [] })
+      expect(await readBytes(content, size)).toMatchObject({ events, errors: [] })
     }
   })
 
@@ -82,9 +82,9 @@ describe('events are read', () => {
   ])('from megabytes of %s, whose missing end is noticed', async (_, write) => {
     const text = write().trimEnd()
     const whole = await readBytes(text)
-    expect([whole.events.length, whole.faults]).toEqual([many.length, []])
+    expect([whole.events.length, whole.errors]).toEqual([many.length, []])
     const cut = await readBytes(text.slice(0, -1))
-    expect([cut.events.length, cut.faults.length]).toEqual([many.length, 1])
+    expect([cut.events.length, cut.errors.length]).toEqual([many.length, 1])
   })
 })
 
@@ -102,10 +102,10 @@ describe('what cannot be read is told', () => {
     ['Windows-1252', Buffer.from(json(eventWith({ message: 'café' })), 'latin1'), /not UTF-8/],
     ["dev's text", '10:00:00 validate deny CREATE prod/Pod/a  3 ms\n', /dev -o json/],
     ['a query that met its limit', pretty(insights(['START'], 7)), /^file: .* 1 of 7 matching/],
-  ])('%s', async (_, content, fault) => {
+  ])('%s', async (_, content, error) => {
     for (const size of [1, 65_536]) {
       const found = await readBytes(content, size)
-      expect(found).toEqual({ events: [], faults: [expect.stringMatching(fault)] })
+      expect(found).toEqual({ events: [], errors: [expect.stringMatching(error)] })
     }
   })
 
@@ -114,9 +114,9 @@ describe('what cannot be read is told', () => {
       const cut = second.slice(0, length)
       expect(await readBytes(`${first}\n${cut}\n${log}`), cut).toMatchObject({
         events: [events[0], ...events],
-        faults: [expect.stringMatching(/^[23]: the record is cut/)],
+        errors: [expect.stringMatching(/^[23]: the record is cut/)],
       })
-      expect((await readBytes(`${first}\n${cut}`)).faults, cut).toHaveLength(1)
+      expect((await readBytes(`${first}\n${cut}`)).errors, cut).toHaveLength(1)
     }
   })
 
@@ -167,7 +167,7 @@ describe('pages of filter-log-events', () => {
     ['all of them, the last one empty', page(2, MORE) + page(0), false],
     ['all of them, and large', page(LARGE, MORE) + page(LARGE), false],
   ])('are told as missing or not, given %s', async (_, text, isMissing) => {
-    const { faults } = await readBytes(text)
-    expect(faults).toEqual(isMissing ? [expect.stringContaining('pages are missing')] : [])
+    const { errors } = await readBytes(text)
+    expect(errors).toEqual(isMissing ? [expect.stringContaining('pages are missing')] : [])
   })
 })

@@ -78,7 +78,7 @@ const REPORTS: Readonly<Record<'policyreport' | 'openreports', Rule>> = {
 }
 
 /** What the schema of the API refuses in a document. */
-export function faultsOfReport(api: keyof typeof REPORTS, document: unknown): string[] {
+export function errorsOfReport(api: keyof typeof REPORTS, document: unknown): string[] {
   return REPORTS[api](document, '')
 }
 

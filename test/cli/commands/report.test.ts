@@ -15,7 +15,7 @@ import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from '../harness.ts'
 import { readBytes } from './report-logs.ts'
-import { elementsOf, faultsOfReport } from './report-schemas.ts'
+import { elementsOf, errorsOfReport } from './report-schemas.ts'
 
 const at = (minute: number) => `2026-11-30T10:${String(minute).padStart(2, '0')}:00.500Z`
 const web = eventWith().resource
@@ -74,7 +74,7 @@ describe('image reviews, which have neither name nor operation', () => {
       const documents = [...reportDocuments(api, results)].flatMap((text) =>
         parseAllDocuments(text).map((document) => document.toJS()),
       )
-      expect(documents.flatMap((document) => faultsOfReport(api, document))).toEqual([])
+      expect(documents.flatMap((document) => errorsOfReport(api, document))).toEqual([])
       expect(documents.map(({ scope }) => [scope.kind, scope.name])).toEqual([
         ['ImageReview', 'a:1, b:1'],
         ['ImageReview', 'a:1, b:1, c:1, d:1, e:1 and 1 more'],
@@ -329,7 +329,7 @@ describe('PolicyReports and OpenReports', () => {
         eventWith({ resource: node }),
       ]
       const { text, documents } = documentsOf(api, events)
-      expect(documents.flatMap((document) => faultsOfReport(api, document))).toEqual([])
+      expect(documents.flatMap((document) => errorsOfReport(api, document))).toEqual([])
       expect(text).not.toMatch(/^[\s-]*(?:[\w./-]+: )?[&*]\w/m)
       const said = documents.flatMap(({ results }) =>
         results.map((r: { message: string }) => r.message),

@@ -49,6 +49,6 @@ describe.each<[string, (text: string) => Buffer]>([
 
 test('a text with old Mac line ends is not taken for one long comment, and has lines', async () => {
   const text = POLICY.replace('Fail', 'fail').replaceAll('\n', '\r')
-  const { faults } = await loadPolicies([{ name: 'a.yaml', text }])
-  expect(faults).toMatchObject([{ line: 7, column: 18, path: 'spec.failurePolicy' }])
+  const { errors } = await loadPolicies([{ name: 'a.yaml', text }])
+  expect(errors).toMatchObject([{ line: 7, column: 18, path: 'spec.failurePolicy' }])
 })

@@ -476,6 +476,11 @@ spec:
     expect(JSON.parse(await readFile(`${ran.folder}/results.json`, 'utf8')).failed).toBe(1)
   })
 
+  test('lists in JSON why a test could not be run', async () => {
+    const { out } = await run({ ...USUAL(), 'kyverno-test.yaml': 'a: [' }, '-o', 'json')
+    expect(JSON.parse(out).tests[0].faults).toMatchObject([{ message: expect.any(String) }])
+  })
+
   test('prints JSON and JUnit', async () => {
     const files = {
       ...USUAL(),

@@ -262,7 +262,7 @@ const REFUSED: { name: string; attack: () => void; reason: string | RegExp }[] =
     name: `${file} has no end`,
     attack: () => {
       repository.publish({ [TARGET]: OTHER })
-      mirror.faults.set(file, 'endless')
+      mirror.errors.set(file, 'endless')
     },
     reason: new RegExp(`^/${file} is longer than the \\d+ bytes it may have$`),
   })),
@@ -321,12 +321,12 @@ const escaped = (text: string) => text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
 
 describe('trust could not tell and leaves everything as it is when', () => {
   test.each([
-    { name: 'the mirror is overloaded', fault: 503, reason: '/timestamp.json: HTTP 503' },
-    { name: 'the mirror asks to slow down', fault: 429, reason: '/timestamp.json: HTTP 429' },
-  ])('$name', async ({ fault, reason }) => {
+    { name: 'the mirror is overloaded', error: 503, reason: '/timestamp.json: HTTP 503' },
+    { name: 'the mirror asks to slow down', error: 429, reason: '/timestamp.json: HTTP 429' },
+  ])('$name', async ({ error, reason }) => {
     await trust()
     const before = await contents()
-    mirror.faults.set('timestamp.json', fault)
+    mirror.errors.set('timestamp.json', error)
     const report = await reportOf()
     expect(report).toMatchObject({ code: 1, status: 'unreachable', reason })
     expect(await contents()).toEqual(before)
@@ -358,7 +358,7 @@ describe('trust --check', () => {
     { name: 'the file is gone', prepare: () => rm(at(TARGET)), code: 1, status: 'outdated' },
     {
       name: 'the mirror is down',
-      prepare: async () => void mirror.faults.set('timestamp.json', 500),
+      prepare: async () => void mirror.errors.set('timestamp.json', 500),
       code: 1,
       status: 'unreachable',
     },

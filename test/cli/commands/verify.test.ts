@@ -48,7 +48,7 @@ afterAll(async () => {
   await Promise.all([registry.close(), kms.close(), rm(folder, { recursive: true })])
 })
 
-afterEach(() => registry.faults.clear())
+afterEach(() => registry.errors.clear())
 
 function newSigner(): [Signer, string] {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -291,14 +291,14 @@ describe('verify', () => {
   })
 
   test.each([
-    { name: 'is down', fault: { kind: 'down' } as const, says: /connection failed \([A-Z_]+\)/ },
+    { name: 'is down', error: { kind: 'down' } as const, says: /connection failed \([A-Z_]+\)/ },
     {
       name: 'serves other bytes',
-      fault: { kind: 'wrong-bytes' } as const,
+      error: { kind: 'wrong-bytes' } as const,
       says: /hashes to|digest/,
     },
-  ])('while the registry $name nobody can tell', async ({ fault, says }) => {
-    registry.faults.add(fault)
+  ])('while the registry $name nobody can tell', async ({ error, says }) => {
+    registry.errors.add(error)
     const ran = await countersign(
       [
         'verify',
@@ -489,9 +489,9 @@ describe('verify', () => {
     )
     const { code, err } = await verify('released', '--policy', '$/broken.yaml')
     expect(code).toBe(2)
-    const [head, ...faults] = err.trim().split('\n')
+    const [head, ...errors] = err.trim().split('\n')
     expect(head).toMatch(/^countersign verify: .*broken\.yaml: \d faults$/)
-    expect(faults.length).toBeGreaterThan(1)
-    for (const fault of faults) expect(fault).toMatch(/broken\.yaml:\d+:\d+ {2}\S/)
+    expect(errors.length).toBeGreaterThan(1)
+    for (const error of errors) expect(error).toMatch(/broken\.yaml:\d+:\d+ {2}\S/)
   })
 })

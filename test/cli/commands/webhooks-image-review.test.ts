@@ -7,7 +7,7 @@ import type { Io } from '#cli/common/io.ts'
 import { createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
-import { reviewPluginFaults } from '#shared/webhook/review-plugin.ts'
+import { imagePolicyWebhookErrors } from '#shared/webhook/image-policy-webhook.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { policyDocument } from '#test/shared/webhook/policies.ts'
 import { appOf, countersign } from '../harness.ts'
@@ -118,7 +118,7 @@ describe('countersign webhooks --flavour image-policy', () => {
       'current-context': 'countersign',
     })
     expect(kubeconfig.text).toContain('nobody but the API server may read this')
-    expect(reviewPluginFaults(plugin(300, 30).configuration.imagePolicy, server)).toEqual([])
+    expect(imagePolicyWebhookErrors(plugin(300, 30).configuration.imagePolicy, server)).toEqual([])
     const mode = async (name: string) => (await stat(path.join(out, name))).mode & 0o777
     expect(await mode('image-policy-kubeconfig.yaml')).toBe(0o600)
     expect(await mode('admission-configuration.yaml')).toBe(0o644)
@@ -390,7 +390,11 @@ test('an API server that is started with these files gets answers from the funct
   const { kubeConfigFile: _, ...imagePolicy } = configuration.imagePolicy
   const ca = Buffer.from(authority, 'base64').toString()
   const now = () => Date.UTC(2030, 0, 2)
-  const apiServer = createApiServer({ ca, now, reviewPlugin: { ...imagePolicy, url: server } })
+  const apiServer = createApiServer({
+    ca,
+    now,
+    imagePolicyWebhook: { ...imagePolicy, url: server },
+  })
   const admit = (image: string) =>
     apiServer.admit({
       operation: 'CREATE',

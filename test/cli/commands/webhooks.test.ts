@@ -520,15 +520,15 @@ describe('countersign webhooks', () => {
       const now = Date.now()
       const { until } = await readCaBundle(file, now)
       expect(Date.parse(until)).toBeGreaterThan(now)
-      const faultsAt = async (time: number): Promise<unknown> =>
-        readCaBundle(file, time).catch((thrown) => thrown.faults)
-      expect(await faultsAt(Date.parse(until) + 1000)).toEqual(
+      const errorsAt = async (time: number): Promise<unknown> =>
+        readCaBundle(file, time).catch((thrown) => thrown.errors)
+      expect(await errorsAt(Date.parse(until) + 1000)).toEqual(
         [1, 2].map((index) => ({
           path: `${file}: certificate ${index}`,
           message: `ended on ${until}: API servers would refuse every call`,
         })),
       )
-      expect(await faultsAt(0)).toEqual(
+      expect(await errorsAt(0)).toEqual(
         [1, 2].map((index) => ({
           path: `${file}: certificate ${index}`,
           message: expect.stringMatching(/^begins on /),

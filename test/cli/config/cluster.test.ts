@@ -23,18 +23,18 @@ function configOf(fields: object = {}, cluster: object = {}) {
   }
 }
 
-function faultsOf(thrown: unknown): string[] {
+function errorsOf(thrown: unknown): string[] {
   if (!(thrown instanceof AdmissionError)) throw thrown
   expect(thrown.code).toBe('CONFIG_INVALID')
-  return thrown.faults.map(({ path: where, message }) => `${where}: ${message}`)
+  return thrown.errors.map(({ path: where, message }) => `${where}: ${message}`)
 }
 
-function parseFaults(input: unknown): string[] {
+function parseErrors(input: unknown): string[] {
   try {
     parseConfig(input)
     return []
   } catch (thrown) {
-    return faultsOf(thrown)
+    return errorsOf(thrown)
   }
 }
 
@@ -73,8 +73,8 @@ describe('clusters[].api and http', () => {
       { ca: 'PEM' },
       'clusters[0].api.ca: unknown key; known keys: server, tokenEnv, caFile',
     ],
-  ])('%s is a fault', (_, changes, fault) => {
-    expect(parseFaults(configOf({}, { api: { ...API, ...changes } }))).toEqual([fault])
+  ])('%s is a fault', (_, changes, error) => {
+    expect(parseErrors(configOf({}, { api: { ...API, ...changes } }))).toEqual([error])
   })
 
   test.each([
@@ -86,7 +86,7 @@ describe('clusters[].api and http', () => {
     '[fe80::1]',
   ])('%s gives out credentials: a policy may never ask it', (host) => {
     for (const key of ['allow', 'plainHttp']) {
-      expect(parseFaults(configOf({ http: { allow: [], [key]: [host] } }))).toEqual([
+      expect(parseErrors(configOf({ http: { allow: [], [key]: [host] } }))).toEqual([
         `http.${key}[0]: gives out credentials of the machine: no policy may ask it`,
       ])
     }
@@ -128,9 +128,9 @@ describe('caFile', () => {
     ],
     ['is too large', () => ca.repeat(200), 'has more than 65536 characters'],
   ])('%s', async (_, content, reason) => {
-    const [fault] = await read(content()).then(() => [], faultsOf)
-    expect(fault).toContain('clusters[0].api.caFile: ')
-    expect(fault).toContain(reason)
+    const [error] = await read(content()).then(() => [], errorsOf)
+    expect(error).toContain('clusters[0].api.caFile: ')
+    expect(error).toContain(reason)
   })
 })
 
@@ -146,10 +146,10 @@ describe('policies that need what the config does not give', () => {
     fields: object = {},
     cluster: object = {},
   ): Promise<string[]> {
-    const { policies, faults } = await load([policyDocument(spec)])
-    expect(faults).toEqual([])
+    const { policies, errors } = await load([policyDocument(spec)])
+    expect(errors).toEqual([])
     const config = parseConfig(configOf(fields, cluster))
-    return createDeployment(config, policies).then(() => [], faultsOf)
+    return createDeployment(config, policies).then(() => [], errorsOf)
   }
 
   test.each<[string, object, string, string]>([
@@ -244,7 +244,7 @@ describe('policies that need what the config does not give', () => {
     }
     const { policies } = await load([namespaced], { httpInNamespacedPolicies: true })
     const deployWith = (http: object) =>
-      createDeployment(parseConfig(configOf({ http })), policies).then(() => [], faultsOf)
+      createDeployment(parseConfig(configOf({ http })), policies).then(() => [], errorsOf)
     expect(await deployWith({ allow: ['a.example'] })).toEqual([
       'http.namespacedPolicies: policy shop/own (0.json:1) uses http.* in spec.validations[0].expression: http calls are not allowed in namespaced policies: set http.namespacedPolicies to enable',
     ])
@@ -264,6 +264,6 @@ describe('pin', () => {
   })
 
   test('refuses another value, and names those that it takes', () => {
-    expect(parseFaults(configOf({ pin: 'pod' })).join()).toMatch(/^pin: .*workloads.*pods/)
+    expect(parseErrors(configOf({ pin: 'pod' })).join()).toMatch(/^pin: .*workloads.*pods/)
   })
 })

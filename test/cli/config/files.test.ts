@@ -70,7 +70,7 @@ describe('readConfig', () => {
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
       message: `${file}: 1 fault`,
-      faults: [
+      errors: [
         {
           path: `${file}:${place}`,
           message: expect.stringMatching(says.replaceAll(/[[\]]/g, '\\$&')),
@@ -83,7 +83,7 @@ describe('readConfig', () => {
     const file = await write('c.yaml', 'a: [1\nb: }\n')
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: expect.arrayContaining([
+      errors: expect.arrayContaining([
         { path: expect.stringMatching(/c\.yaml:\d+:\d+$/), message: expect.any(String) },
       ]),
     })
@@ -114,7 +114,7 @@ describe('readConfig', () => {
     const file = await write('c.yaml', text)
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: [{ path: expect.stringMatching(/c\.yaml:\d+:\d+$/), message: says }],
+      errors: [{ path: expect.stringMatching(/c\.yaml:\d+:\d+$/), message: says }],
     })
   })
 
@@ -131,7 +131,7 @@ describe('readConfig', () => {
     await write('large.pem', 'x'.repeat(900_000))
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: [
+      errors: [
         { message: expect.stringContaining('clusters[1].api.caFile: ') },
         { message: expect.stringContaining('clusters[2].api.caFile: ') },
         { path: `${file}:1:25`, message: expect.stringContaining('trust[0].trustedRoot: ') },
@@ -216,7 +216,7 @@ describe('readPolicyFiles', () => {
     await expect(readPolicyFiles(folder, noNote)).rejects.toMatchObject({
       code: 'POLICY_INVALID',
       message: `${folder}: 4 faults`,
-      faults: [
+      errors: [
         { path: path.join(folder, 'bad.yaml'), message: 'is not UTF-8 text' },
         { path: path.join(folder, 'folder.yaml'), message: 'is a folder' },
         { path: path.join(folder, 'link.yaml'), message: 'no such file or folder' },
@@ -254,7 +254,7 @@ describe('loadPolicyFolder', () => {
     await expect(loadPolicyFolder(folder, {}, noNote)).rejects.toMatchObject({
       code: 'POLICY_INVALID',
       message: `${folder}: 1 fault`,
-      faults: [
+      errors: [
         {
           path: `${path.join(folder, 'bad.yaml')}:2:7`,
           message: expect.stringMatching(/^kind: ValidatingPolicy/),

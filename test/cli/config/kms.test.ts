@@ -15,12 +15,12 @@ const configWith = (kms: object, key: object = { secrets: [{ id: 'a', env: 'SEAL
   clusters: [{ name: 'prod', tokens: [hashOf('x')] }],
 })
 
-function faultsOf(input: unknown) {
+function errorsOf(input: unknown) {
   try {
     parseConfig(input)
     return []
   } catch (thrown) {
-    return (thrown as AdmissionError).faults.map(({ path }) => path)
+    return (thrown as AdmissionError).errors.map(({ path }) => path)
   }
 }
 
@@ -80,7 +80,7 @@ describe('kms of the config', () => {
       at: 'namespace',
     },
   ])('names $name', ({ kms, at }) => {
-    expect(faultsOf(configWith(kms))).toEqual([`kms.vault.${at}`])
+    expect(errorsOf(configWith(kms))).toEqual([`kms.vault.${at}`])
   })
 
   test.each([
@@ -100,12 +100,12 @@ describe('kms of the config', () => {
   })
 
   test('names a preferred region that is none', () => {
-    expect(faultsOf(configWith({ preferRegion: 'Frankfurt' }))).toEqual(['kms.preferRegion'])
+    expect(errorsOf(configWith({ preferRegion: 'Frankfurt' }))).toEqual(['kms.preferRegion'])
   })
 
   test('takes no sealing key in Vault', () => {
     const config = configWith({ vault }, { kms: 'hashivault://seal' })
-    expect(faultsOf(config)).toEqual(['outcomes.key.kms'])
+    expect(errorsOf(config)).toEqual(['outcomes.key.kms'])
   })
 
   test('says that the variable with the token is missing', () => {
@@ -119,8 +119,8 @@ describe('a policy with a key of a key service', () => {
   const policy = (kms: string) => policyDocument({ attestors: [keyAttestor('release', { kms })] })
 
   test('loads with a key in Vault where the config has one', async () => {
-    const { policies, faults } = await load([policy('hashivault://release')], { kmsVault: vault })
-    expect([said(faults), policies.length]).toEqual([[], 1])
+    const { policies, errors } = await load([policy('hashivault://release')], { kmsVault: vault })
+    expect([said(errors), policies.length]).toEqual([[], 1])
   })
 
   test('has another hash for another Vault, mount or namespace, and none for the name of the variable', async () => {
@@ -158,8 +158,8 @@ describe('a policy with a key of a key service', () => {
       says: 'KMS reference "cosign.pub": it is the path of a file, and functions read no files; put the public key into cosign.key.data as PEM',
     },
   ])('is refused when it loads: $kms', async ({ kms, code, says }) => {
-    const { faults } = await load([policy(kms)], { kmsRegion: 'eu-west-1' })
-    expect(said(faults)).toEqual([
+    const { errors } = await load([policy(kms)], { kmsRegion: 'eu-west-1' })
+    expect(said(errors)).toEqual([
       { code, path: 'spec.attestors[0].cosign.key.kms', message: says },
     ])
   })

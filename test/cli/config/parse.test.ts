@@ -30,11 +30,11 @@ function having(path: string, value: unknown): unknown {
   return copy
 }
 
-function faultsOf(input: unknown) {
+function errorsOf(input: unknown) {
   try {
     parseConfig(input)
   } catch (error) {
-    if (error instanceof AdmissionError && error.code === 'CONFIG_INVALID') return error.faults
+    if (error instanceof AdmissionError && error.code === 'CONFIG_INVALID') return error.errors
     throw error
   }
   return []
@@ -303,7 +303,7 @@ describe('parseConfig', () => {
       ],
     ],
   ])('names %s', (_, input, paths) => {
-    expect(faultsOf(input).map(({ path }) => path)).toEqual(paths)
+    expect(errorsOf(input).map(({ path }) => path)).toEqual(paths)
   })
 
   test.each([
@@ -328,7 +328,7 @@ describe('parseConfig', () => {
 
   test('says what a value of none of the types that may stand there should be', () => {
     const clusters = [{ name: 'a', tokens: [hash('a')], imageReview: 'on' }]
-    expect(faultsOf(having('clusters', clusters))).toEqual([
+    expect(errorsOf(having('clusters', clusters))).toEqual([
       { path: 'clusters[0].imageReview', message: 'expected true or an object, found a string' },
     ])
   })
@@ -357,7 +357,7 @@ describe('parseConfig', () => {
       { name: 'a', tokens: [hash('a')] },
       { name: 'b', tokens: [hash('b')], imageReview: true },
     ]
-    expect(faultsOf({ ...minimal, endpoint: each, clusters })).toEqual([
+    expect(errorsOf({ ...minimal, endpoint: each, clusters })).toEqual([
       {
         path: 'endpoint',
         message:
@@ -366,7 +366,7 @@ describe('parseConfig', () => {
     ])
     const whole = { ...each, imageReview: 'https://c.example' }
     for (const endpoint of [whole, 'https://a.example']) {
-      expect(faultsOf({ ...minimal, endpoint, clusters })).toEqual([])
+      expect(errorsOf({ ...minimal, endpoint, clusters })).toEqual([])
     }
   })
 
@@ -381,7 +381,7 @@ describe('parseConfig', () => {
     const config = parseConfig({ ...minimal, clusters: [own({})] })
     expect(endpointOf(config, config.clusters[0])).toEqual(each)
     expect(endpointOf(config, undefined)).toBe('https://admission.example.com')
-    const faults = faultsOf({
+    const errors = errorsOf({
       ...minimal,
       clusters: [
         own({ imageReview: true }),
@@ -389,24 +389,24 @@ describe('parseConfig', () => {
         { name: 'c', tokens: [hash('a')], imageReview: true },
       ],
     })
-    expect(faults.map(({ path }) => path)).toEqual([
+    expect(errors.map(({ path }) => path)).toEqual([
       'clusters[1].webhooks.endpoint',
       'clusters[0].webhooks.endpoint',
     ])
     // Whatever the others have.
     const mtls = own({ imageReview: true, webhooks: { endpoint: 'https://mtls.example' } })
-    expect(faultsOf({ ...minimal, endpoint: each, clusters: [mtls] })).toEqual([])
+    expect(errorsOf({ ...minimal, endpoint: each, clusters: [mtls] })).toEqual([])
   })
 
   test('names every bad key at once, unknown ones with what was probably meant', () => {
-    const faults = faultsOf({
+    const errors = errorsOf({
       ...minimal,
       endpoint: 7,
       regestries: {},
       constructor: {},
       clusters: [{ name: 'prod', token: [hash('a')], 'odd key': 1 }],
     })
-    expect(faults).toEqual([
+    expect(errors).toEqual([
       { path: 'regestries', message: 'unknown key; did you mean "registries"?' },
       {
         path: 'constructor',
@@ -427,7 +427,7 @@ describe('parseConfig', () => {
   test('repeats no value that could be a secret', () => {
     const secret = 'correct horse battery staple'
     const config = having('clusters', [{ name: secret, tokens: [secret], [secret]: 1 }])
-    const values = faultsOf(config).map(({ message }) => message)
+    const values = errorsOf(config).map(({ message }) => message)
     expect(values.join('\n')).not.toContain(secret)
   })
 
@@ -451,7 +451,7 @@ describe('parseConfig', () => {
     }))
     fc.assert(
       fc.property(tree, (input) => {
-        expect(faultsOf(input).length).toBeGreaterThan(0)
+        expect(errorsOf(input).length).toBeGreaterThan(0)
       }),
       { numRuns: 300 },
     )
@@ -487,7 +487,7 @@ test('what YAML takes for something else is told with its fix, and never shown w
   }
   expect(() => parseConfig(having('clusters', [cluster]))).toThrow(
     expect.objectContaining({
-      faults: [
+      errors: [
         fault('clusters[0].name', 'expected a string, found true or false: put it in quotes'),
         fault('clusters[0].tokens[0]', 'expected a string, found a number: put it in quotes'),
         fault(

@@ -122,8 +122,8 @@ describe('policyBundle', () => {
       expect.unreachable()
     } catch (thrown) {
       expect(thrown).toBeInstanceOf(AdmissionError)
-      const { code, faults, message } = thrown as AdmissionError
-      expect([code, faults.map(({ path }) => path)]).toEqual(['CONFIG_INVALID', paths])
+      const { code, errors, message } = thrown as AdmissionError
+      expect([code, errors.map(({ path }) => path)]).toEqual(['CONFIG_INVALID', paths])
       expect(message).not.toContain('secret')
     }
   })

@@ -25,14 +25,14 @@ function configOf(registries: unknown) {
   })
 }
 
-/** `path: message` of every fault. */
-function faultsOf(registries: unknown): string[] {
+/** `path: message` of every error. */
+function errorsOf(registries: unknown): string[] {
   try {
     configOf(registries)
     return []
   } catch (thrown) {
     expect(thrown).toMatchObject({ code: 'CONFIG_INVALID' })
-    return (thrown as AdmissionError).faults.map(({ path, message }) => `${path}: ${message}`)
+    return (thrown as AdmissionError).errors.map(({ path, message }) => `${path}: ${message}`)
   }
 }
 
@@ -63,32 +63,32 @@ describe('registries in the config', () => {
   })
 
   const azure = { provider: 'azure', tenantEnv: 'A', clientIdEnv: 'B' }
-  test.each<{ name: string; registries: object; faults: string[] }>([
+  test.each<{ name: string; registries: object; errors: string[] }>([
     {
       name: 'an entry of nothing',
       registries: { credentials: [{}] },
-      faults: [
+      errors: [
         'registries.credentials[0]: give either host and usernameEnv and passwordEnv, or dockerConfigEnv, or provider',
       ],
     },
     {
       name: 'an unknown provider',
       registries: { credentials: [{ provider: 'alibaba' }] },
-      faults: [
+      errors: [
         'registries.credentials[0].provider: expected "amazon" or "azure" or "google" or "github"',
       ],
     },
     {
       name: 'a provider from the prototype',
       registries: { credentials: [{ provider: 'constructor' }] },
-      faults: [
+      errors: [
         'registries.credentials[0].provider: expected "amazon" or "azure" or "google" or "github"',
       ],
     },
     {
       name: 'a provider without its variables',
       registries: { credentials: [azure, { provider: 'google' }, { provider: 'github' }] },
-      faults: [
+      errors: [
         'registries.credentials[0].clientSecretEnv: is required by provider: azure',
         'registries.credentials[1].serviceAccountKeyEnv: is required by provider: google',
         'registries.credentials[2].tokenEnv: is required by provider: github',
@@ -97,7 +97,7 @@ describe('registries in the config', () => {
     {
       name: 'variables of another provider',
       registries: { credentials: [{ provider: 'amazon', tokenEnv: 'T', dockerConfigEnv: 'D' }] },
-      faults: ['dockerConfigEnv', 'tokenEnv'].map(
+      errors: ['dockerConfigEnv', 'tokenEnv'].map(
         (field) =>
           `registries.credentials[0].${field}: is not for provider: amazon, which has provider, hosts`,
       ),
@@ -107,7 +107,7 @@ describe('registries in the config', () => {
       registries: {
         credentials: [{ ...AMAZON, host: 'a.example', usernameEnv: 'U', passwordEnv: 'P' }],
       },
-      faults: [
+      errors: [
         'registries.credentials[0]: give either host and usernameEnv and passwordEnv, or dockerConfigEnv, or provider',
         ...['host', 'usernameEnv', 'passwordEnv'].map(
           (field) =>
@@ -123,7 +123,7 @@ describe('registries in the config', () => {
           { ...AMAZON, hosts: ['111122223333.dkr.ecr.eu-central-1.amazonaws.com:443'] },
         ],
       },
-      faults: [
+      errors: [
         'registries.credentials[0].hosts[1]: is no registry of provider: google',
         'registries.credentials[0].hosts[2]: is no registry of provider: google',
         'registries.credentials[1].hosts[0]: is no registry of provider: amazon',
@@ -132,7 +132,7 @@ describe('registries in the config', () => {
     {
       name: 'a secret where a name belongs',
       registries: { credentials: [{ provider: 'github', tokenEnv: 'ghp_s3cr3t' }] },
-      faults: [
+      errors: [
         'registries.credentials[0].tokenEnv: expected the NAME of an environment variable or binding (A-Z, 0-9, _); secrets never stand in this file',
       ],
     },
@@ -145,15 +145,15 @@ describe('registries in the config', () => {
           ...['A', 'a/b/c', '/a', 'a/', ''].map((name) => ({ name, dockerConfigEnv: 'X' })),
         ],
       },
-      faults: [
+      errors: [
         'registries.secrets[2].name: repeats registries.secrets[0].name',
         ...[3, 4, 5, 6, 7].map(
           (at) => `registries.secrets[${at}].name: expected name or namespace/name of a Secret`,
         ),
       ],
     },
-  ])('are refused with $name', ({ registries, faults }) => {
-    expect(faultsOf(registries)).toEqual(faults)
+  ])('are refused with $name', ({ registries, errors }) => {
+    expect(errorsOf(registries)).toEqual(errors)
   })
 
   test('say which of their variables are missing', () => {

@@ -38,7 +38,7 @@ describe('revocation in the config', () => {
     expect(() => configOf(revocation)).toThrow(
       expect.objectContaining({
         code: 'CONFIG_INVALID',
-        faults: [expect.objectContaining({ path: at })],
+        errors: [expect.objectContaining({ path: at })],
       }),
     )
   })

@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { bodyOf, closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
-import { httpsAnswerer } from '#cli/http/webhook-client.ts'
+import { createHttpsClient } from '#cli/http/webhook-client.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 
 const GZIP = { 'content-encoding': 'gzip' }
@@ -37,7 +37,7 @@ const server = https.createServer({ cert: own.cert, key: own.key }, (request, re
   ROUTES[request.url!]!(request, response),
 )
 const port = await listenLocally(server)
-const client = httpsAnswerer({
+const client = createHttpsClient({
   connectTo: ({ hostname }) => (hostname === '127.0.0.1' ? undefined : { host: '127.0.0.1', port }),
 })
 afterAll(() => {

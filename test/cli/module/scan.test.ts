@@ -50,8 +50,8 @@ test.each<[string, ManifestInput, ScanOptions]>([
   ['an empty old version', MAP, { policies: rule('true'), old: '' }],
   ['broken YAML', `${TEXT}data: [`, { policies }],
 ])('%s is a fault, not an exception', async (_, input, options) => {
-  const { exitCode, faults } = await scan(input, options)
-  expect([exitCode, faults.length > 0]).toEqual([2, true])
+  const { exitCode, faults: errors } = await scan(input, options)
+  expect([exitCode, errors.length > 0]).toEqual([2, true])
 })
 
 test.each<[string, unknown, unknown]>([

@@ -128,9 +128,9 @@ test.each<[string, ManifestInput, SimulateOptions, string, number]>([
   ['nothing to submit', imagePolicy('true'), {}, 'undecided', 1],
   ['text that is no manifest', [POD, 'pod.yaml'], {}, 'undecided', 1],
   ['an unknown kind', [POD, POD.replace('Pod', 'Pot')], {}, 'undecided', 1],
-])('%s counts, even if * allows', async (_, manifests, options, verdict, faults) => {
+])('%s counts, even if * allows', async (_, manifests, options, verdict, errors) => {
   const report = await simulate(manifests, { ...options, answers: { '*': 'allow' } })
-  expect([report.verdict, report.faults.length]).toEqual([verdict, faults])
+  expect([report.verdict, report.faults.length]).toEqual([verdict, errors])
 })
 
 test.each<[string, object]>([

@@ -41,7 +41,7 @@ test.each<[string, PlaygroundState, object]>([
     },
   ],
 ])('%s', async (_, state, request) => {
-  expect(await evaluate(state)).toMatchObject({ faults: [], simulations: [{ request }] })
+  expect(await evaluate(state)).toMatchObject({ errors: [], simulations: [{ request }] })
 })
 
 test.each<[string, PlaygroundState, string]>([

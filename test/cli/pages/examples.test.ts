@@ -5,8 +5,8 @@ import type { PlaygroundField, PlaygroundState } from '#cli/pages/playground/sta
 import { objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 
 async function played(state: PlaygroundState) {
-  const { simulations, faults } = await evaluateState(state, 0)
-  expect(faults).toEqual([])
+  const { simulations, errors } = await evaluateState(state, 0)
+  expect(errors).toEqual([])
   const { verdict, status, steps, object, ms } = simulations[0]!.result
   return {
     verdict,

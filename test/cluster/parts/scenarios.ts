@@ -2,10 +2,10 @@ import { createServer } from 'node:https'
 import { vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
-import type { Answerer, HookCall } from '#shared/apiserver/answerer.ts'
-import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { stringAt } from '#shared/apiserver/fields.ts'
 import type { ChainRequest } from '#shared/apiserver/types.ts'
+import type { HookCall, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {
   appliesLabel,
@@ -44,7 +44,7 @@ export async function startScenarioServer(workspace: Workspace) {
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const { api, send } = await startApiServer(workspace, tls, MUTATING_POLICY_FLAGS)
   const { inForce } = await startNeighbours(workspace, tls, api)
-  let current: { answer: Answerer; calls: HookCall[]; path: string }
+  let current: { answer: WebhookClient; calls: HookCall[]; path: string }
 
   const server = createServer(tls, async (incoming, outgoing) => {
     const body = (await bodyOf(incoming)).toString('utf8')
@@ -56,7 +56,7 @@ export async function startScenarioServer(workspace: Workspace) {
     const reply = await scenario.answer(call)
     if (reply.concurrentChange) {
       // The other client passes the same webhooks, which neither count nor script its calls.
-      current = { ...scenario, answer: scriptedAnswerer({ '*': [{}] }), calls: [] }
+      current = { ...scenario, answer: createScriptedClient({ '*': [{}] }), calls: [] }
       await api('PATCH', scenario.path, reply.concurrentChange)
       current = scenario
     }
@@ -111,7 +111,7 @@ export async function startScenarioServer(workspace: Workspace) {
       await create(object)
     if (policies.length > 0) await enforce(policies, `after-${namespace}`)
     await inForce()
-    current = { answer: scriptedAnswerer(answers), calls: [], path: pathOf(request) }
+    current = { answer: createScriptedClient(answers), calls: [], path: pathOf(request) }
     const answered = await submit(request)
     for (const each of configurations)
       await send('DELETE', pathOf({ resource: resourceOf(each), name: namespace }))

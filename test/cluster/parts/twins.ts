@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { nameOf, withMetadata } from '#shared/apiserver/fields.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -50,7 +50,7 @@ function comparable({ code, message, warnings, object }: ObjectAnswer): ObjectAn
 /** An API server and a chain that know the same CRDs, and answer the same dry runs. */
 export async function twins(send: Send, definitions: readonly JsonObject[]) {
   const loaded = await loadChain({ objects: definitions.map((object) => ({ object })) })
-  if (!loaded.ok) throw new Error(loaded.faults[0]?.message)
+  if (!loaded.ok) throw new Error(loaded.errors[0]?.message)
   const { chain } = loaded
   const resourceOf = ({ apiVersion, kind }: JsonObject) =>
     chain.cluster.catalog.resourceOf(`${apiVersion}`, `${kind}`)!
@@ -80,7 +80,7 @@ export async function twins(send: Send, definitions: readonly JsonObject[]) {
     const request = { resource: resourceOf(stored ?? object).gvr, subresource, object, stored }
     const result = await chain.admit(
       { ...request, operation: stored ? 'UPDATE' : 'CREATE', user: ADMIN, dryRun: true },
-      { answer: scriptedAnswerer({}), startedAt: Date.now(), random: Math.random },
+      { answer: createScriptedClient({}), startedAt: Date.now(), random: Math.random },
     )
     return {
       real: comparable({ code, message: code < 300 ? '' : body.message, warnings, object: body }),

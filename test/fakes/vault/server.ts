@@ -4,8 +4,8 @@ import { createServer as createTlsServer } from 'node:https'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { type TransitCall, TransitKey, VaultError } from './store.ts'
 
-/** A fault to inject. */
-export type VaultFault =
+/** A failure to inject. */
+export type VaultFailure =
   | { kind: 'status'; status: number; times: number; location?: string }
   | { kind: 'body'; body: string }
   | { kind: 'slow'; ms: number }
@@ -41,8 +41,8 @@ export interface VaultEmulator {
   /** A key made without a request. */
   createKey(name: string, type: string, options?: { derived?: boolean }): Promise<TransitKey>
   deleteKey(name: string): void
-  /** Injects a fault, or removes it with undefined. */
-  fail(fault: VaultFault | undefined): void
+  /** Injects a failure, or removes it with undefined. */
+  fail(failure: VaultFailure | undefined): void
   close(): Promise<void>
 }
 
@@ -50,7 +50,7 @@ interface State {
   options: Required<Pick<VaultEmulatorOptions, 'mount' | 'token'>> & VaultEmulatorOptions
   keys: Map<string, TransitKey>
   requests: VaultRequest[]
-  fault: VaultFault | undefined
+  failure: VaultFailure | undefined
 }
 
 /** Starts a local Vault on the loopback interface. */
@@ -60,7 +60,7 @@ export async function startVault(options: VaultEmulatorOptions = {}): Promise<Va
     options: { ...options, mount, token },
     keys: new Map(),
     requests: [],
-    fault: undefined,
+    failure: undefined,
   }
   const listener = (request: IncomingMessage, response: ServerResponse) =>
     void handle(request, response, state)
@@ -79,8 +79,8 @@ export async function startVault(options: VaultEmulatorOptions = {}): Promise<Va
       return key
     },
     deleteKey: (name) => void state.keys.delete(name),
-    fail(fault) {
-      state.fault = fault === undefined ? undefined : { ...fault }
+    fail(failure) {
+      state.failure = failure === undefined ? undefined : { ...failure }
     },
     close: () => closeServer(server),
   }
@@ -105,26 +105,26 @@ async function handle(
   }
 }
 
-/** Applies the injected fault. Returns true when that has ended the response. */
-async function misbehave(response: ServerResponse, { fault }: State): Promise<boolean> {
-  switch (fault?.kind) {
+/** Applies the injected failure. Returns true when that has ended the response. */
+async function misbehave(response: ServerResponse, { failure }: State): Promise<boolean> {
+  switch (failure?.kind) {
     case undefined:
       return false
     case 'down':
       response.destroy()
       return true
     case 'slow':
-      await new Promise((resolve) => setTimeout(resolve, fault.ms).unref())
+      await new Promise((resolve) => setTimeout(resolve, failure.ms).unref())
       return false
     case 'sealed':
       throw new VaultError(503, 'Vault is sealed')
     case 'body':
-      response.writeHead(200, { 'content-type': 'application/json' }).end(fault.body)
+      response.writeHead(200, { 'content-type': 'application/json' }).end(failure.body)
       return true
     case 'status':
-      if (fault.times-- <= 0) return false
-      if (fault.location !== undefined) response.setHeader('location', fault.location)
-      throw new VaultError(fault.status, 'an injected fault')
+      if (failure.times-- <= 0) return false
+      if (failure.location !== undefined) response.setHeader('location', failure.location)
+      throw new VaultError(failure.status, 'an injected failure')
   }
 }
 

@@ -44,7 +44,7 @@ const raw =
   (text: string): RequestListener =>
   ({ socket }) =>
     socket.end(text)
-const faultOf = (work: Promise<unknown>) => work.then(() => 'no fault', networkCodeOf)
+const errorOf = (work: Promise<unknown>) => work.then(() => 'no fault', networkCodeOf)
 
 describe.each<[string, FetchPort]>([
   ['the global fetch', fetch],
@@ -88,9 +88,9 @@ describe.each<[string, FetchPort]>([
   test('names a refused connection and an unknown authority by their codes', async () => {
     const gone = await serve(hello)
     await closeServer(gone.server)
-    expect(await faultOf(send(gone.url, {}))).toBe(' (ECONNREFUSED)')
+    expect(await errorOf(send(gone.url, {}))).toBe(' (ECONNREFUSED)')
     const { url } = await serve(hello, await createDevCertificates({ hosts: ['127.0.0.1'] }))
-    expect(await faultOf(send(url, {}))).toBe(' (SELF_SIGNED_CERT_IN_CHAIN)')
+    expect(await errorOf(send(url, {}))).toBe(' (SELF_SIGNED_CERT_IN_CHAIN)')
   })
 
   test('sends nothing to a URL with a login', async () => {
@@ -156,7 +156,7 @@ describe('the fetch of Node', () => {
     ['a GET is repeated on a new one', 'GET', false, 'no fault', 2],
     ['a GET is repeated only once', 'GET', true, ' (ECONNRESET)', 2],
     ['a POST is not repeated', 'POST', false, ' (ECONNRESET)', 1],
-  ])('when the kept connections are dead, %s', async (_, method, isDown, fault, tries) => {
+  ])('when the kept connections are dead, %s', async (_, method, isDown, error, tries) => {
     let dead: Socket[] = []
     let asked = 0
     const { url, sockets } = await serve((request, response) => {
@@ -167,7 +167,7 @@ describe('the fetch of Node', () => {
     const send = createNodeFetch()
     await Promise.all([1, 2, 3].map(() => textOf(send(url, {}))))
     dead = [...sockets]
-    expect([await faultOf(textOf(send(url, { method }))), asked]).toEqual([fault, tries])
+    expect([await errorOf(textOf(send(url, { method }))), asked]).toEqual([error, tries])
   })
 
   test.each<[string, RequestListener]>([

@@ -45,7 +45,7 @@ describe('a deployment in a bundle', () => {
       resources: ['pods'],
     }
     const message = 'a message that is long enough to be found'
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument(
         {
           matchConstraints: { resourceRules: [pods] },
@@ -65,7 +65,7 @@ describe('a deployment in a bundle', () => {
         },
       },
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies.map(({ name, autogen }) => [name, autogen])).toEqual([
       ['one', undefined],
       ['one', 'defaults'],

@@ -471,12 +471,12 @@ describe('an EventBridge sink', () => {
 })
 
 describe('the config of events', () => {
-  const faultsOf = (sinks: object[], more: object = {}) => {
+  const errorsOf = (sinks: object[], more: object = {}) => {
     try {
       configWith(sinks, more)
       return []
     } catch (thrown) {
-      return (thrown as { faults: { path: string }[] }).faults.map(({ path }) => path)
+      return (thrown as { errors: { path: string }[] }).errors.map(({ path }) => path)
     }
   }
 
@@ -523,11 +523,11 @@ describe('the config of events', () => {
       ['events.sinks[0].headers[0].valueEnv'],
     ],
   ])('refuses %s', (_, sink, paths) => {
-    expect(faultsOf([sink])).toEqual(paths)
+    expect(errorsOf([sink])).toEqual(paths)
   })
 
   test('refuses statuses and phases that do not exist', () => {
-    expect(faultsOf([], { include: ['passed'], phases: ['audit'] })).toEqual([
+    expect(errorsOf([], { include: ['passed'], phases: ['audit'] })).toEqual([
       'events.include[0]',
       'events.phases[0]',
     ])

@@ -1,10 +1,10 @@
 import { chainOf } from '#cli/emulators/apiserver/server.ts'
 import { type Submission, toChainRequest } from '#cli/http/submission.ts'
 import type { Phase } from '#shared/admission/response.ts'
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import { objectAt, objectsAt } from '#shared/apiserver/fields.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Random } from '#test/generator/random.ts'
 import type { Supply } from './installation.ts'
@@ -78,7 +78,7 @@ export async function drawCluster(
     isContested: isContested(neighbours),
     isCalm: neighbours.every(isHarmless),
     async submit(submission, down) {
-      const answer: Answerer = async (call) => {
+      const answer: WebhookClient = async (call) => {
         const other = neighbours.find(({ name }) => name === call.webhook)
         if (other?.reply) return other.reply(call)
         if (call.phase !== down) return ours.answer(call)

@@ -2,8 +2,8 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { generateWebhooks } from '#shared/webhook/generate.ts'
@@ -19,7 +19,7 @@ export interface Installation {
   isSplit: boolean
   mutating: JsonObject
   validating: JsonObject
-  answer: Answerer
+  answer: WebhookClient
 }
 
 /** What all generated clusters share. */
@@ -88,7 +88,7 @@ async function install(
     mutate: createApp(deployment, platform, { mutate: createMutateApp }),
     validate: createApp(deployment, platform, { validate: createValidateApp }),
   }
-  const answer: Answerer = async (call) => {
+  const answer: WebhookClient = async (call) => {
     const headers = { 'content-type': 'application/json' }
     const init = { method: 'POST', headers, body: stringifyJson(call.review!) }
     const response = await ask(apps[call.phase], call.url, init, {})

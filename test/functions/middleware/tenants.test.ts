@@ -482,7 +482,7 @@ describe('policy sets', () => {
       createDeployment(config, outside as unknown as CompiledPolicy[]),
     ).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: [
+      errors: [
         {
           path: 'clusters[0].exceptions[1]',
           message: 'no exception "shop/lett" refers to a policy of the folder; there are shop/let',

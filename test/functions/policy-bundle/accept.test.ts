@@ -93,7 +93,7 @@ describe('a bundle is refused when a policy needs', () => {
   ])('%s', async (_, signer, own, document, message) => {
     const [theirs, ours] = [signer, own].map((each) => configWith(URL_SOURCE, KEY, {}, each))
     const { registries, kms } = theirs as Config
-    const { policies, faults } = await loadPolicies(
+    const { policies, errors } = await loadPolicies(
       [{ name: 'a.json', text: JSON.stringify(document) }],
       {
         registries: {
@@ -106,7 +106,7 @@ describe('a bundle is refused when a policy needs', () => {
         ...(kms.vault && { kmsVault: kms.vault }),
       },
     )
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     const deployment: Deployment = { config: theirs as Config, policies, hash: '' }
     const bytes = payloadOf(deployment, { sequence: 1, issuedAt: ISSUED })
     expect(await refusal(acceptPayload(bytes, ours as Config, undefined, NOW))).toMatch(message)

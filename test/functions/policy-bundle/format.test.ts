@@ -53,8 +53,8 @@ spec:
  */
 test('what policies are compiled to is that of the format', async () => {
   const file = { name: 'all.yaml', text: DOCUMENTS }
-  const { policies, faults } = await loadPolicies([file], { kmsRegion: 'eu-central-1' })
-  expect(faults).toEqual([])
+  const { policies, errors } = await loadPolicies([file], { kmsRegion: 'eu-central-1' })
+  expect(errors).toEqual([])
   const text = canonicalJson(policies as unknown as JsonValue)
   expect(createHash('sha256').update(text).digest('hex')).toBe(COMPILED[POLICY_FORMAT])
 })

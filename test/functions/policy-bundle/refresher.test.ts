@@ -51,7 +51,11 @@ function together(count: number): Pick<Platform, 'fetch'> {
 }
 
 /** An isolate whose build forbids `built`, in a world whose time the test moves. */
-async function isolate(bundle: object = {}, changes: Partial<Platform> = {}, members: object = {}) {
+async function instance(
+  bundle: object = {},
+  changes: Partial<Platform> = {},
+  members: object = {},
+) {
   const config = configWith({ url: `${store.url}${PLACE}` }, KEY, bundle, members)
   const deployment = await deploymentOf([forbids('built')], config)
   const lines: Record<string, unknown>[] = []
@@ -120,7 +124,7 @@ const denied = (tag: string) => expect.stringContaining(`no ${tag}`)
 
 describe('a function that has just started', () => {
   test('waits for the bundle, and answers by it from the first review on', async () => {
-    const { put, said, told, lines } = await isolate()
+    const { put, said, told, lines } = await instance()
     await put('stored')
     expect(await said('stored')).toEqual(denied('stored'))
     expect(await said('built')).toBe('admitted')
@@ -130,31 +134,31 @@ describe('a function that has just started', () => {
       issued: new Date(ISSUED).toISOString(),
       phase: expect.stringContaining('validate'),
       policyBundleAge: 0,
-      policyBundleFaults: 0,
+      policyBundleErrors: 0,
     })
   })
 
   test('has the policies of its build where there is none', async () => {
-    const { said, told } = await isolate()
+    const { said, told } = await instance()
     expect(await said('built')).toEqual(denied('built'))
     expect(await said('stored')).toBe('admitted')
     expect(told()).toEqual([['failed', expect.stringContaining('answered 404')]])
   })
 
   test('denies everything where there is none and that is what the operator wants', async () => {
-    const { said } = await isolate({ onUnavailable: 'deny' })
+    const { said } = await instance({ onUnavailable: 'deny' })
     expect(await said('any')).toContain('the policies are not available')
     expect(await said('built')).toContain('the policies are not available')
   })
 
   test('leaves objects as they are in the mutate phase meanwhile', async () => {
-    const { ask } = await isolate({ onUnavailable: 'deny' })
+    const { ask } = await instance({ onUnavailable: 'deny' })
     expect((await ask('any', 'mutate?timeout=9s')).said).toBe('admitted')
   })
 
   test('denies reviews of images, too, in the words that their API servers read', async () => {
     const members = { clusters: [{ name: 'prod', tokens: [hashOf(TOKEN)], imageReview: true }] }
-    const { app, transport, put, clock } = await isolate({ onUnavailable: 'deny' }, {}, members)
+    const { app, transport, put, clock } = await instance({ onUnavailable: 'deny' }, {}, members)
     const send = async () => {
       const body = JSON.stringify({
         apiVersion: 'imagepolicy.k8s.io/v1alpha1',
@@ -179,7 +183,7 @@ describe('a function that has just started', () => {
   })
 
   test('finds the bundle with a later review, once it is there', async () => {
-    const { said, put, clock } = await isolate({ onUnavailable: 'deny' })
+    const { said, put, clock } = await instance({ onUnavailable: 'deny' })
     expect(await said('any')).toContain('not available')
     await put('stored')
     // No immediate retry: an unreachable store is not polled on every review.
@@ -190,19 +194,19 @@ describe('a function that has just started', () => {
   })
 
   test('leaves the review time for a verdict when the store does not answer', async () => {
-    store.faults.add({ kind: 'stall' })
-    const { ask } = await isolate()
+    store.errors.add({ kind: 'stall' })
+    const { ask } = await instance()
     expect((await ask('built', 'validate?timeout=1s')).said).toEqual(denied('built'))
   })
 
   test('tells probes that it is there without looking', async () => {
-    const { app, transport } = await isolate({ onUnavailable: 'deny' })
+    const { app, transport } = await instance({ onUnavailable: 'deny' })
     const answer = await handleRequest(app, new Request('https://x/readyz'), transport)
     expect([answer.status, store.requests]).toEqual([200, []])
   })
 
   test('looks for each of the reviews that come at once: none waits for what another one began', async () => {
-    const { put, said } = await isolate({}, together(3))
+    const { put, said } = await instance({}, together(3))
     await put('stored')
     const answers = await Promise.all(['stored', 'stored', 'stored'].map(said))
     expect(answers).toEqual([denied('stored'), denied('stored'), denied('stored')])
@@ -214,7 +218,7 @@ describe('requests that come at once to a function that has just started', () =>
   const many = Array.from({ length: 12 }, () => 'stored')
 
   test('look a few times, however many they are, and all are answered by what was found', async () => {
-    const { put, said, told } = await isolate({}, together(MAX_POLICY_BUNDLE_REFRESHES))
+    const { put, said, told } = await instance({}, together(MAX_POLICY_BUNDLE_REFRESHES))
     await put('stored')
     expect(await Promise.all(many.map(said))).toEqual(many.map(() => denied('stored')))
     expect(store.requests).toHaveLength(MAX_POLICY_BUNDLE_REFRESHES)
@@ -222,8 +226,8 @@ describe('requests that come at once to a function that has just started', () =>
   })
 
   test('from nobody whom the config knows look a few times, too', async () => {
-    const { app, transport } = await isolate()
-    store.faults.add({ kind: 'stall' })
+    const { app, transport } = await instance()
+    store.errors.add({ kind: 'stall' })
     const stranger = () =>
       handleRequest(
         app,
@@ -236,10 +240,10 @@ describe('requests that come at once to a function that has just started', () =>
   })
 
   test('look again when those before them have ended without a word', async () => {
-    const { said, clock, put, ask } = await isolate()
-    store.faults.add({ kind: 'stall' })
+    const { said, clock, put, ask } = await instance()
+    store.errors.add({ kind: 'stall' })
     await Promise.all(many.map(() => ask('built', 'validate?timeout=1s')))
-    store.faults.clear()
+    store.errors.clear()
     await put('stored')
     clock.now += 5000
     expect(await said('stored')).toEqual(denied('stored'))
@@ -248,7 +252,7 @@ describe('requests that come at once to a function that has just started', () =>
 
 describe('a function that has a bundle', () => {
   test('looks again after refreshSeconds, with the ETag, and never in the way of the review that does', async () => {
-    const { put, said, told, settled, clock } = await isolate({ refreshSeconds: 60 })
+    const { put, said, told, settled, clock } = await instance({ refreshSeconds: 60 })
     const etag = await put('first')
     await said('any')
     clock.now += 59_000
@@ -283,7 +287,7 @@ describe('a function that has a bundle', () => {
       await gate.promise
       return Response.json({ ok: true })
     }
-    const { config, ask, put, clock, settled } = await isolate(
+    const { config, ask, put, clock, settled } = await instance(
       { refreshSeconds: 10 },
       { fetch },
       members,
@@ -318,7 +322,7 @@ describe('a function that has a bundle', () => {
       if (calls++ === 0) await gate.promise
       return Response.json({ tag: 'first' })
     }
-    const { config, said, clock, settled } = await isolate({}, { fetch }, members)
+    const { config, said, clock, settled } = await instance({}, { fetch }, members)
     const asking = {
       validations: [
         {
@@ -343,10 +347,10 @@ describe('a function that has a bundle', () => {
   })
 
   test('keeps it while the store is away, and says how old what it knows is', async () => {
-    const { put, said, settled, clock, lines } = await isolate({}, { metrics: true })
+    const { put, said, settled, clock, lines } = await instance({}, { metrics: true })
     await put('stored')
     await said('any')
-    store.faults.add({ kind: 'status', status: 503 })
+    store.errors.add({ kind: 'status', status: 503 })
     clock.now += 60_000
     await said('any')
     await settled()
@@ -356,7 +360,7 @@ describe('a function that has a bundle', () => {
       outcome: 'failed',
       sequence: 1,
       policyBundleAge: 60,
-      policyBundleFaults: 1,
+      policyBundleErrors: 1,
       error: { code: 'POLICY_BUNDLE_UNAVAILABLE' },
       _aws: {
         Timestamp: clock.now,
@@ -375,7 +379,7 @@ describe('a function that has a bundle', () => {
   })
 
   test('counts the age from its first request, however early it was started', async () => {
-    const { said, clock, lines } = await isolate({}, { metrics: true })
+    const { said, clock, lines } = await instance({}, { metrics: true })
     clock.now += 7_200_000
     await said('any')
     expect(lines.find(({ event }) => event === 'policy-bundle')).toMatchObject({
@@ -385,7 +389,7 @@ describe('a function that has a bundle', () => {
   })
 
   test('counts a 304 as confirmed', async () => {
-    const { put, said, settled, clock, lines } = await isolate({}, { metrics: true })
+    const { put, said, settled, clock, lines } = await instance({}, { metrics: true })
     await put('stored')
     await said('any')
     clock.now += 60_000
@@ -394,12 +398,12 @@ describe('a function that has a bundle', () => {
     expect(lines.filter(({ event }) => event === 'policy-bundle').at(-1)).toMatchObject({
       outcome: 'current',
       policyBundleAge: 0,
-      policyBundleFaults: 0,
+      policyBundleErrors: 0,
     })
   })
 
   test('changes the policy set of its answers and the deployment of its log with it', async () => {
-    const { put, ask, lines, deployment, clock, settled } = await isolate()
+    const { put, ask, lines, deployment, clock, settled } = await instance()
     await put('first')
     const { set } = await ask('any')
     await put('second', { sequence: 2 })
@@ -418,10 +422,10 @@ describe('a function that has a bundle', () => {
       looks++
       return globalThis.fetch(url, init)
     }
-    const { put, said, clock } = await isolate({}, { fetch })
+    const { put, said, clock } = await instance({}, { fetch })
     await put('first')
     await said('any')
-    store.faults.add({ kind: 'stall' }, { times: 1 })
+    store.errors.add({ kind: 'stall' }, { times: 1 })
     await put('second', { sequence: 2 })
     clock.now += 60_000
     await said('any')
@@ -441,7 +445,7 @@ describe('a function that has a bundle', () => {
   })
 
   test('still looks after its clock was set back', async () => {
-    const { put, said, settled, clock } = await isolate()
+    const { put, said, settled, clock } = await instance()
     await put('first')
     await said('any')
     clock.now -= 3_600_000
@@ -455,7 +459,7 @@ describe('a function that has a bundle', () => {
       ['embedded', denied('stored')],
       ['deny', expect.stringContaining('not available')],
     ] as const) {
-      const { put, said, settled, clock, told } = await isolate({ onUnavailable })
+      const { put, said, settled, clock, told } = await instance({ onUnavailable })
       await put('stored', { expiresAt: NOW + 30_000 })
       expect(await said('stored')).toEqual(denied('stored'))
       clock.now += 60_000
@@ -643,7 +647,7 @@ describe('the last good bundle stays when what is stored', () => {
       /its pinned keys are none/,
     ],
   ])('%s', async (_, make, message) => {
-    const { config, put, said, settled, clock, told } = await isolate()
+    const { config, put, said, settled, clock, told } = await instance()
     await put('good', { sequence: 5 })
     expect(await said('good')).toEqual(denied('good'))
     const evil = await deploymentOf([forbids('evil')], config)
@@ -662,7 +666,7 @@ describe('the last good bundle stays when what is stored', () => {
     (payload.policies as Record<string, unknown>[])[0]!
 
   test('one that the row above would refuse is taken without the change', async () => {
-    const { put, said, settled, clock } = await isolate()
+    const { put, said, settled, clock } = await instance()
     await put('good', { sequence: 5 })
     await said('any')
     await put('evil', NEXT)
@@ -674,7 +678,7 @@ describe('the last good bundle stays when what is stored', () => {
 })
 
 describe('a place that does not give a bundle', () => {
-  test.each<[string, Parameters<ObjectStore['faults']['add']>[0], RegExp]>([
+  test.each<[string, Parameters<ObjectStore['errors']['add']>[0], RegExp]>([
     ['is not there', { kind: 'down' }, /connection failed/],
     ['answers 403', { kind: 'status', status: 403 }, /answered 403/],
     ['answers 404', { kind: 'status', status: 404 }, /answered 404/],
@@ -688,10 +692,10 @@ describe('a place that does not give a bundle', () => {
     ],
     ['announces too much', { kind: 'content-length', bytes: 5_000_000 }, /more than 4194304 bytes/],
     ['never ends', { kind: 'endless' }, /more than 4194304 bytes/],
-  ])('%s', async (_, fault, message) => {
-    const { put, said, told } = await isolate()
+  ])('%s', async (_, error, message) => {
+    const { put, said, told } = await instance()
     await put('stored')
-    store.faults.add(fault)
+    store.errors.add(error)
     expect(await said('built')).toEqual(denied('built'))
     expect(told()).toEqual([
       [expect.stringMatching(/^(failed|refused)$/), expect.stringMatching(message)],
@@ -701,9 +705,9 @@ describe('a place that does not give a bundle', () => {
   })
 
   test('and never answers is given up', async () => {
-    const { put, said, settled, told } = await isolate()
+    const { put, said, settled, told } = await instance()
     await put('stored')
-    store.faults.add({ kind: 'stall' })
+    store.errors.add({ kind: 'stall' })
     expect(await said('built')).toEqual(denied('built'))
     await settled()
     const place = `${new URL(store.url).host}${PLACE}`
@@ -713,8 +717,8 @@ describe('a place that does not give a bundle', () => {
 
 describe('two isolates', () => {
   test('each have what they have seen', async () => {
-    const one = await isolate()
-    const two = await isolate()
+    const one = await instance()
+    const two = await instance()
     await one.put('first')
     await one.said('any')
     await one.put('second', { sequence: 2 })
@@ -723,7 +727,7 @@ describe('two isolates', () => {
   })
 
   test('that started later takes an old bundle which the first one refuses, unless the config knows better', async () => {
-    const one = await isolate()
+    const one = await instance()
     await one.put('second', { sequence: 2 })
     await one.said('any')
     await one.put('first', { sequence: 1 })
@@ -731,8 +735,8 @@ describe('two isolates', () => {
     await one.said('any')
     await one.settled()
     expect(await one.said('second')).toEqual(denied('second'))
-    expect(await (await isolate()).said('first')).toEqual(denied('first'))
-    const careful = await isolate({ minSequence: 2 })
+    expect(await (await instance()).said('first')).toEqual(denied('first'))
+    const careful = await instance({ minSequence: 2 })
     expect(await careful.said('first')).toBe('admitted')
     expect(careful.told()).toEqual([
       ['refused', expect.stringContaining('its sequence is 1, and policyBundle.minSequence is 2')],
@@ -750,7 +754,7 @@ describe('the workers of one server', () => {
       const serverBundles: PrimaryBundles = new PrimaryBundles((question) =>
         serverBundles.receive(primary.answer(serverBundles, question)),
       )
-      return isolate({ refreshSeconds: 10, ...bundle }, { serverBundles, ...changes })
+      return instance({ refreshSeconds: 10, ...bundle }, { serverBundles, ...changes })
     }
   }
   const storeIsDown = { fetch: async () => new Response(null, { status: 503 }) }
@@ -833,18 +837,18 @@ describe('the workers of one server', () => {
     { name: 'is signed by another key', key: OTHER_KEY, sequence: 7 },
     { name: 'is older than it is said to be', key: KEY, sequence: 6 },
   ])('one denies everything if the bundle that it is handed $name', async ({ key, sequence }) => {
-    const file = await bundleOf((await isolate()).deployment, key, { sequence })
+    const file = await bundleOf((await instance()).deployment, key, { sequence })
     const serverBundles = { newest: async () => ({ sequence: 7, hash: '', file }) }
-    const { app, said } = await isolate({}, { serverBundles, ...storeIsDown })
+    const { app, said } = await instance({}, { serverBundles, ...storeIsDown })
     expect(await app.refresh?.()).toMatchObject({ hasPolicies: false })
     expect(await said('any')).toEqual(UNAVAILABLE)
   })
 
   test('one that could not verify the bundle tries again after a pause, not for every review', async () => {
-    const { deployment } = await isolate()
+    const { deployment } = await instance()
     let file = await bundleOf(deployment, OTHER_KEY)
     const serverBundles = { newest: async () => ({ sequence: 1, hash: '', file }) }
-    const { said, clock } = await isolate({}, { serverBundles, ...storeIsDown })
+    const { said, clock } = await instance({}, { serverBundles, ...storeIsDown })
     expect(await said('any')).toEqual(UNAVAILABLE)
     file = await bundleOf(deployment, KEY)
     expect(await said('any')).toEqual(UNAVAILABLE)
@@ -854,7 +858,7 @@ describe('the workers of one server', () => {
 
   test('one denies if the server does not say which bundle is the newest', async () => {
     const serverBundles = { newest: () => new Promise<never>(() => {}) }
-    const { ask } = await isolate({}, { serverBundles, ...storeIsDown })
+    const { ask } = await instance({}, { serverBundles, ...storeIsDown })
     expect((await ask('any', 'validate?timeout=1s')).said).toEqual(UNAVAILABLE)
   })
 })

@@ -70,8 +70,8 @@ export async function deploymentOf(
   documents: readonly object[],
   config: Config,
 ): Promise<Deployment> {
-  const { policies, faults } = await load(documents)
-  if (faults.length > 0) throw new TypeError(JSON.stringify(faults))
+  const { policies, errors } = await load(documents)
+  if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
   return createDeployment(config, policies)
 }
 

@@ -23,7 +23,7 @@ const review = (spec: unknown, members: object = {}) => ({
 /** As the wire brings it. */
 const parsed = (value: unknown) => parseImageReview(parseJson(JSON.stringify(value)))
 
-function faultOf(value: unknown): AdmissionError {
+function errorOf(value: unknown): AdmissionError {
   try {
     parsed(value)
   } catch (thrown) {
@@ -112,15 +112,15 @@ describe('parseImageReview', () => {
       ['apiVersion', 'kind', 'spec.containers', 'spec.annotations', 'spec.namespace'],
     ],
   ])('names every bad path of %s', (_, value, paths) => {
-    const { code, faults, message } = faultOf(value)
-    expect([code, faults.map(({ path }) => path)]).toEqual(['REVIEW_INVALID', paths])
+    const { code, errors, message } = errorOf(value)
+    expect([code, errors.map(({ path }) => path)]).toEqual(['REVIEW_INVALID', paths])
     expect(message).toMatch(/^ImageReview is not valid: /)
   })
 
   test('refuses more images than are looked at, and takes as many', () => {
     const containers = (count: number) => review({ containers: Array(count).fill({ image: 'a' }) })
     expect(parsed(containers(MAX_REVIEWED_IMAGES)).images).toHaveLength(MAX_REVIEWED_IMAGES)
-    expect(faultOf(containers(MAX_REVIEWED_IMAGES + 1)).code).toBe('IMAGE_LIST_INVALID')
+    expect(errorOf(containers(MAX_REVIEWED_IMAGES + 1)).code).toBe('IMAGE_LIST_INVALID')
   })
 
   test('believes no key of a prototype', () => {

@@ -249,8 +249,8 @@ describe('errorDecision', () => {
   })
 
   test('the bad paths are the causes, twenty of them', () => {
-    const faults = Array.from({ length: 30 }, (_, i) => ({ path: `a[${i}]`, message: 'bad' }))
-    const { status } = errorDecision(new AdmissionError('REVIEW_INVALID', 'why', { faults }))
+    const errors = Array.from({ length: 30 }, (_, i) => ({ path: `a[${i}]`, message: 'bad' }))
+    const { status } = errorDecision(new AdmissionError('REVIEW_INVALID', 'why', { errors }))
     expect(status?.details?.causes).toHaveLength(20)
     expect(status?.details?.causes[3]).toEqual({
       reason: 'FieldValueInvalid',

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
-import { AdmissionError, type Fault } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { copyJson, type JsonValue, parseJson } from '#shared/json.ts'
 import { review as sampleReview, UID } from '#test/fakes/review.ts'
 
@@ -23,11 +23,11 @@ function review(changes: { [key: string]: JsonValue | undefined } = {}): {
   return sample as { [key: string]: JsonValue }
 }
 
-function faultsOf(value: JsonValue): readonly Fault[] {
+function errorsOf(value: JsonValue): readonly Diagnostic[] {
   try {
     parseReview(value)
   } catch (thrown) {
-    if (thrown instanceof AdmissionError && thrown.code === 'REVIEW_INVALID') return thrown.faults
+    if (thrown instanceof AdmissionError && thrown.code === 'REVIEW_INVALID') return thrown.errors
     throw thrown
   }
   throw new Error('accepted')
@@ -288,7 +288,7 @@ describe('parseReview', () => {
       message: 'must be an object, is "x"',
     },
   ])('refuses $name', ({ value, path, message }) => {
-    expect(faultsOf(value)).toContainEqual({ path, message })
+    expect(errorsOf(value)).toContainEqual({ path, message })
   })
 
   test('names every bad path at once', () => {
@@ -300,7 +300,7 @@ describe('parseReview', () => {
       dryRun: 0,
       namespace: {},
     })
-    const paths = faultsOf({ ...value, apiVersion: 'v1' }).map(({ path }) => path)
+    const paths = errorsOf({ ...value, apiVersion: 'v1' }).map(({ path }) => path)
     expect(paths).toEqual([
       'apiVersion',
       'request.uid',
@@ -315,7 +315,7 @@ describe('parseReview', () => {
   test('keeps a bounded number of faults and says how many there are', () => {
     const labels = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`l${i}`, i]))
     const value = review({ object: { metadata: { labels } } })
-    expect(faultsOf(value)).toHaveLength(1000)
+    expect(errorsOf(value)).toHaveLength(1000)
     expect(() => parseReview(value)).toThrow('; and 4980 more')
   })
 
@@ -334,14 +334,14 @@ describe('parseReview', () => {
 
   test('inherited members are not members', () => {
     const value = review()
-    expect(faultsOf(Object.create(value) as JsonValue)[0]).toEqual({
+    expect(errorsOf(Object.create(value) as JsonValue)[0]).toEqual({
       path: 'apiVersion',
       message: 'must be "admission.k8s.io/v1", is missing',
     })
     const polluted = parseJson(
       '{"__proto__":{"kind":"AdmissionReview"},"request":{"__proto__":{"uid":"x"}}}',
     )
-    expect(faultsOf(polluted).map(({ path }) => path)).toContain('request.uid')
+    expect(errorsOf(polluted).map(({ path }) => path)).toContain('request.uid')
     expect(readUid(polluted)).toBeUndefined()
   })
 

@@ -1,4 +1,4 @@
-import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { ChainOptions, ChainRequest, ChainResult } from '#shared/apiserver/types.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -11,7 +11,7 @@ type Options = Omit<ChainOptions, 'objects'> & { answers?: object }
 
 /**
  * Plays one request in a cluster of these objects: by default a CREATE of `request.object`. An
- * answer may stand without its list. Throws if the objects have faults.
+ * answer may stand without its list. Throws if the objects have errors.
  */
 export async function play(
   objects: readonly object[],
@@ -23,7 +23,7 @@ export async function play(
     objects: objects.map((object) => ({ object: object as JsonObject })),
     ...options,
   })
-  if (!loaded.ok) throw new Error(loaded.faults.map(({ message }) => message).join('\n'))
+  if (!loaded.ok) throw new Error(loaded.errors.map(({ message }) => message).join('\n'))
   const { apiVersion, kind } = request.stored ?? request.object ?? {}
   const resource =
     request.resource ?? loaded.chain.cluster.catalog.resourceOf(`${apiVersion}`, `${kind}`)?.gvr
@@ -34,7 +34,7 @@ export async function play(
   return loaded.chain.admit(
     { operation: 'CREATE', user, ...request, resource },
     {
-      answer: scriptedAnswerer(Object.fromEntries(scripts)),
+      answer: createScriptedClient(Object.fromEntries(scripts)),
       startedAt: STARTED_AT,
       random: () => random.next(),
     },

@@ -7,7 +7,7 @@ import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_CLUSTER_CALLS, NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
 import {
-  type ClusterFault,
+  type ClusterError,
   type LocalClusterApi,
   startClusterApi,
 } from '#test/fakes/cluster-api.ts'
@@ -42,7 +42,7 @@ beforeAll(async () => {
 afterAll(() => api.close())
 beforeEach(() => {
   api.requests.length = 0
-  api.faults.clear()
+  api.errors.clear()
 })
 
 interface Changes {
@@ -151,9 +151,9 @@ describe('what is kept between reviews', () => {
       expect(await client.session(contextOf()).namespace('nowhere')).toBeNull()
     }
     expect(api.requests).toHaveLength(4)
-    api.faults.set('/api/v1/namespaces/shop', { status: 403 })
+    api.errors.set('/api/v1/namespaces/shop', { status: 403 })
     await fault(client.session(contextOf()).namespace('shop'))
-    api.faults.clear()
+    api.errors.clear()
     expect(await client.session(contextOf()).namespace('shop')).not.toBeNull()
   })
 
@@ -166,7 +166,7 @@ describe('what is kept between reviews', () => {
 })
 
 describe('what goes wrong is never an answer', () => {
-  test.each<[string, ClusterFault, string]>([
+  test.each<[string, ClusterError, string]>([
     [
       '401',
       { status: 401 },
@@ -216,14 +216,14 @@ describe('what goes wrong is never an answer', () => {
       'CLUSTER_UNAVAILABLE GET server/api/v1/namespaces/shop: connection failed (ECONNRESET)',
     ],
   ])('%s', async (_, what, expected) => {
-    api.faults.set('/api/v1/namespaces/shop', what)
+    api.errors.set('/api/v1/namespaces/shop', what)
     expect(await fault((await session()).namespace('shop'))).toBe(expected)
     const isTransient = expected.startsWith('CLUSTER_UNAVAILABLE')
     expect(api.requests).toHaveLength(isTransient ? 2 : 1)
   })
 
   test('no answer in time', async () => {
-    api.faults.set('/api', 'silence')
+    api.errors.set('/api', 'silence')
     const it = await session({ callTimeoutMs: 50 })
     expect(await fault(it.namespace('shop'))).toBe(
       'CLUSTER_UNAVAILABLE GET server/api/v1/namespaces/shop: no answer in 50 ms',
@@ -231,7 +231,7 @@ describe('what goes wrong is never an answer', () => {
   })
 
   test('the review ends first', async () => {
-    api.faults.set('/api', 'silence')
+    api.errors.set('/api', 'silence')
     const end = new AbortController()
     const waiting = fault((await clientWith()).session(contextOf(end.signal)).namespace('shop'))
     end.abort()

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { toReview } from '#shared/admission/response.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
@@ -255,7 +255,7 @@ describe('an unsigned image is denied however the policy is written', () => {
     for (const state of ['up', 'down in part', 'too slow']) {
       const engine = await world.engine([text])
       if (state === 'down in part') {
-        world.registry.faults.add({ kind: 'status', status: 503 }, { on: /\.sig|referrers/ })
+        world.registry.errors.add({ kind: 'status', status: 503 }, { on: /\.sig|referrers/ })
       }
       const signal = state === 'too slow' ? AbortSignal.abort() : new AbortController().signal
       const validated = await engine.validate(requestFor(podWith([pinned])), callFor({ signal }))
@@ -271,23 +271,23 @@ describe('none of these keys, as a policy,', () => {
     return policyText(world.keys, { attestors: ['other'], validations, spec })
   }
 
-  test.each<{ name: string; fault: RegistryFault; on: RegExp }>([
+  test.each<{ name: string; error: InjectedFailure; on: RegExp }>([
     {
       name: 'that hides the image',
-      fault: { kind: 'status', status: 404 },
+      error: { kind: 'status', status: 404 },
       on: /manifests\/sha256:/,
     },
-    { name: 'that wants a login', fault: { kind: 'status', status: 401 }, on: /./ },
-    { name: 'that refuses', fault: { kind: 'status', status: 403 }, on: /./ },
-    { name: 'that throttles', fault: { kind: 'status', status: 429 }, on: /\.sig/ },
-    { name: 'behind a proxy that gives up', fault: { kind: 'status', status: 408 }, on: /\.sig/ },
-    { name: 'that is down in part', fault: { kind: 'status', status: 500 }, on: /blobs/ },
-    { name: 'that leads in a circle', fault: { kind: 'redirect-loop' }, on: /blobs/ },
-    { name: 'that has other bytes', fault: { kind: 'wrong-bytes' }, on: /blobs/ },
-  ])('is not passed by a registry $name', async ({ fault, on }) => {
+    { name: 'that wants a login', error: { kind: 'status', status: 401 }, on: /./ },
+    { name: 'that refuses', error: { kind: 'status', status: 403 }, on: /./ },
+    { name: 'that throttles', error: { kind: 'status', status: 429 }, on: /\.sig/ },
+    { name: 'behind a proxy that gives up', error: { kind: 'status', status: 408 }, on: /\.sig/ },
+    { name: 'that is down in part', error: { kind: 'status', status: 500 }, on: /blobs/ },
+    { name: 'that leads in a circle', error: { kind: 'redirect-loop' }, on: /blobs/ },
+    { name: 'that has other bytes', error: { kind: 'wrong-bytes' }, on: /blobs/ },
+  ])('is not passed by a registry $name', async ({ error, on }) => {
     const { pinned } = await world.push('banned/app', ['other'])
     const engine = await world.engine([text()])
-    world.registry.faults.add(fault, { on })
+    world.registry.errors.add(error, { on })
     const validated = await engine.validate(requestFor(podWith([pinned])), callFor())
     expect(validated.status?.message).toMatch(/^Policy signed error: .*could not verify image /)
   })
@@ -434,7 +434,7 @@ describe('what is remembered between requests', () => {
     const admits = async (image: string) =>
       (await engine.validate(requestFor(podWith([image])), callFor())).allowed
     expect(await admits(pinned)).toBe(true)
-    world.registry.faults.add({ kind: 'status', status: 404 }, { on: /\.sig|referrers/ })
+    world.registry.errors.add({ kind: 'status', status: 404 }, { on: /\.sig|referrers/ })
     world.clock.now = START + FACT_TTL_MS - 1
     expect(await admits(pinned)).toBe(true)
     expect(await admits(untagged)).toBe(true)
@@ -470,7 +470,7 @@ describe('what is remembered between requests', () => {
     const admits = async () =>
       (await engine.validate(requestFor(podWith([tagged])), callFor())).allowed
     expect(await admits()).toBe(true)
-    world.registry.faults.add(
+    world.registry.errors.add(
       { kind: 'moving-tag', digests: [other.digest] },
       { on: /memory\/moving\/manifests\/1\.0/ },
     )
@@ -901,7 +901,7 @@ describe('a seal', () => {
     const audit = await world.engine([both('  validationActions: [Audit]')])
     const object = podWith([good.tagged])
     const final = patched(object, await audit.mutate(requestFor(object), callFor()))
-    world.registry.faults.add({ kind: 'down' })
+    world.registry.errors.add({ kind: 'down' })
     const deny = await world.engine([both()])
     const validated = await deny.validate(requestFor(final), callFor())
     expect(validated).toMatchObject({ allowed: false, record: { seal: 'open' } })

@@ -10,7 +10,7 @@ import {
 import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
 import type { Decision } from '#shared/admission/types.ts'
-import type { EngineOptions } from '#shared/engine/isolate.ts'
+import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
 import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
@@ -330,7 +330,7 @@ describe('an attestation that does not count', () => {
 
   test('is one that cannot be read: that is no "no"', async () => {
     const one = await attested()
-    world.registry.faults.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
+    world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
     expect(
       await verdict(
         policy(
@@ -482,7 +482,7 @@ describe('extractPayload', () => {
         ),
       )
       await pushAttestationTag(one.target, one.digest, layers)
-      world.registry.faults.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
+      world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
       const validations = [{ expression: `${COUNT} > 0` }, { expression: `${PAYLOAD} != null` }]
       expect(await verdict(policy({ validations }), one)).toMatch(
         /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
@@ -826,7 +826,7 @@ describe('what the seal hands over', () => {
   test('other bytes under the digest of the sealed blob are refused', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
-    world.registry.faults.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
+    world.registry.errors.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
     expect(said(await validate(fresh, final))).toMatch(
       /^Policy built error: failed to evaluate policy: failed to get payload: .*(hashes to sha256:|expected sha256:|not \d+ bytes)/,
     )
@@ -907,7 +907,7 @@ describe('what an isolate remembers', () => {
     const one = await attested()
     const engine = await world.engine([policy()])
     const pinned = podWith([one.pinned])
-    const heal = world.registry.faults.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
+    const heal = world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
     expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(false)
     heal()
     expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(true)

@@ -3,7 +3,7 @@ import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import type { ContextPorts } from '#shared/cluster/types.ts'
-import type { EngineOptions } from '#shared/engine/isolate.ts'
+import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
@@ -45,7 +45,7 @@ afterAll(async () => {
   await api.close()
 })
 beforeEach(async () => {
-  api.faults.clear()
+  api.errors.clear()
   api.requests.length = 0
   api.put(NAMESPACE)
   api.put(CONFIG_MAP)
@@ -202,12 +202,12 @@ describe('namespaceSelector', () => {
   test.each<[string, () => void, string]>([
     [
       'the token may not read it',
-      () => api.faults.set('/api', { status: 403 }),
+      () => api.errors.set('/api', { status: 403 }),
       'namespace "shop" is not known: GET /api/v1/namespaces/shop: RBAC of the cluster does not let the token read this (403)',
     ],
     [
       'the API server is away',
-      () => api.faults.set('/api', 'cut'),
+      () => api.errors.set('/api', 'cut'),
       `namespace "shop" is not known: GET ${'HOST'}/api/v1/namespaces/shop: connection failed (ECONNRESET)`,
     ],
     ['it does not exist', () => api.remove(NAMESPACE), 'namespace "shop" does not exist'],
@@ -304,7 +304,7 @@ describe('namespaceObject', () => {
   })
 
   test('that it is not known is no null', async () => {
-    api.faults.set('/api', { status: 403 })
+    api.errors.set('/api', { status: 403 })
     const decision = await validate({ expression: 'namespaceObject == null' })
     expect(messageOf(decision)).toBe(
       'Policy p error: failed to evaluate policy: namespace "shop" is not known: GET /api/v1/namespaces/shop: RBAC of the cluster does not let the token read this (403)',
@@ -390,8 +390,8 @@ describe('resource', () => {
     ['503', { status: 503 }],
     ['malformed JSON', 'malformed JSON'],
     ['a page of somebody in between', 'html'],
-  ] as const)('after %s nothing is null, and nothing passes', async (_, fault) => {
-    api.faults.set('/api', fault)
+  ] as const)('after %s nothing is null, and nothing passes', async (_, error) => {
+    api.errors.set('/api', error)
     const decision = await validate({
       expression: 'dyn(resource.get("v1", "configmaps", "shop", "x")) == null',
     })
@@ -403,9 +403,9 @@ describe('resource', () => {
 
   test('after an outage the next review asks again', async () => {
     const it = await engine([policy({ expression: `${GET}.data.env == "prod"` })])
-    api.faults.set('/api', { status: 503 })
+    api.errors.set('/api', { status: 503 })
     expect((await it.validate(requestFor(POD), callFor())).allowed).toBe(false)
-    api.faults.clear()
+    api.errors.clear()
     expect((await it.validate(requestFor(POD), callFor())).allowed).toBe(true)
   })
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import type { AdmissionError, Fault } from '#shared/errors.ts'
+import type { AdmissionError, Diagnostic } from '#shared/errors.ts'
 import { extractImages, hasPodTemplate } from '#shared/image/extract.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 
@@ -37,12 +37,12 @@ const SPEC: JsonObject = {
   ],
 }
 
-function faultsOf(given: AdmissionRequest): readonly Fault[] {
+function errorsOf(given: AdmissionRequest): readonly Diagnostic[] {
   try {
     extractImages(given)
   } catch (thrown) {
-    const { code, faults } = thrown as AdmissionError
-    if (code === 'IMAGE_LIST_INVALID') return faults
+    const { code, errors } = thrown as AdmissionError
+    if (code === 'IMAGE_LIST_INVALID') return errors
     throw thrown
   }
   throw new Error('accepted')
@@ -222,21 +222,21 @@ describe('extractImages', () => {
     expect(extractImages(pod(spec)).images).toHaveLength(3)
   })
 
-  test.each<{ name: string; spec: JsonValue; faults: Fault[] }>([
+  test.each<{ name: string; spec: JsonValue; errors: Diagnostic[] }>([
     {
       name: 'no spec',
       spec: null,
-      faults: [{ path: '/spec', message: 'must be an object, is null' }],
+      errors: [{ path: '/spec', message: 'must be an object, is null' }],
     },
     {
       name: 'no containers',
       spec: {},
-      faults: [{ path: '/spec/containers', message: 'must be a list, is missing' }],
+      errors: [{ path: '/spec/containers', message: 'must be a list, is missing' }],
     },
     {
       name: 'null lists',
       spec: { containers: null, initContainers: null, ephemeralContainers: null },
-      faults: [
+      errors: [
         { path: '/spec/containers', message: 'must be a list, is null' },
         { path: '/spec/initContainers', message: 'must be a list, is null' },
         { path: '/spec/ephemeralContainers', message: 'must be a list, is null' },
@@ -245,7 +245,7 @@ describe('extractImages', () => {
     {
       name: 'a map in place of a list',
       spec: { containers: { 0: { image: 'a' } } },
-      faults: [{ path: '/spec/containers', message: 'must be a list, is an object' }],
+      errors: [{ path: '/spec/containers', message: 'must be a list, is an object' }],
     },
     {
       name: 'every bad container of every list',
@@ -253,7 +253,7 @@ describe('extractImages', () => {
         containers: [null, 'x', {}, { image: 'fine' }],
         initContainers: [{ image: 1 }, { image: '' }, { image: ['a'] }],
       },
-      faults: [
+      errors: [
         { path: '/spec/containers/0', message: 'must be an object, is null' },
         { path: '/spec/containers/1', message: 'must be an object, is a string' },
         { path: '/spec/containers/2/image', message: 'must be an image reference, is missing' },
@@ -265,20 +265,20 @@ describe('extractImages', () => {
         { path: '/spec/initContainers/2/image', message: 'must be an image reference, is a list' },
       ],
     },
-  ])('refuses $name', ({ spec, faults }) => {
-    expect(faultsOf(pod(spec))).toEqual(faults)
+  ])('refuses $name', ({ spec, errors }) => {
+    expect(errorsOf(pod(spec))).toEqual(errors)
   })
 
   test('an image that is only inherited is missing', () => {
     const container = Object.create({ image: 'hidden:1' }) as JsonObject
-    expect(faultsOf(pod({ containers: [container] }))).toEqual([
+    expect(errorsOf(pod({ containers: [container] }))).toEqual([
       { path: '/spec/containers/0/image', message: 'must be an image reference, is missing' },
     ])
   })
 
   test('a Deployment without template is refused with the place', () => {
     const given = request('apps/v1/deployments', 'Deployment', { spec: {} })
-    expect(faultsOf(given)).toEqual([
+    expect(errorsOf(given)).toEqual([
       { path: '/spec/template', message: 'must be an object, is missing' },
     ])
   })
@@ -297,7 +297,7 @@ describe('extractImages', () => {
 
   test('a million bad containers make a bounded message', () => {
     const containers = new Array<JsonValue>(1_000_000).fill(null)
-    expect(faultsOf(pod({ containers }))).toHaveLength(1000)
+    expect(errorsOf(pod({ containers }))).toHaveLength(1000)
     expect(() => extractImages(pod({ containers }))).toThrow(/^.{0,2000}; and 980 more$/)
   })
 })

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { load, policyDocument, said } from './documents.ts'
 
 /** What is said of a policy with one validation, or with one expression elsewhere. */
-async function faultsOf(spec: object, document: object = {}) {
-  const { faults } = await load([{ ...policyDocument(spec), ...document }])
-  return said(faults)
+async function errorsOf(spec: object, document: object = {}) {
+  const { errors } = await load([{ ...policyDocument(spec), ...document }])
+  return said(errors)
 }
 
 const validation = (expression: string) => ({ validations: [{ expression }] })
@@ -46,7 +46,7 @@ describe('every function of the libraries', () => {
     'gzip.decompress(gzip.compress("a")) == "a"',
     'namespaceObject == null || namespaceObject.metadata.labels["a"] == "b"',
   ])('%s', async (expression) => {
-    expect(await faultsOf(validation(expression))).toEqual([])
+    expect(await errorsOf(validation(expression))).toEqual([])
   })
 
   test.each([
@@ -57,8 +57,8 @@ describe('every function of the libraries', () => {
     'resource.list(resource.toGVR("v1", "Pod")).items.size() == 0',
     'resource.list(resource.toGVR("v1", "Pod"), {"x": "y"}).items.size() == 0',
   ])('in a namespaced policy %s, and only there', async (expression) => {
-    expect(await faultsOf(validation(expression), NAMESPACED)).toEqual([])
-    expect(await faultsOf(validation(expression))).toMatchObject([{ code: 'CEL_CHECK' }])
+    expect(await errorsOf(validation(expression), NAMESPACED)).toEqual([])
+    expect(await errorsOf(validation(expression))).toMatchObject([{ code: 'CEL_CHECK' }])
   })
 })
 
@@ -76,7 +76,7 @@ describe('what is refused when a policy loads', () => {
     ['globalContext.Get("a") == null', GLOBAL],
     ['globalContext.get("a", "b") == null', GLOBAL],
   ])('%s', async (expression, message) => {
-    expect(await faultsOf(validation(expression))).toContainEqual({
+    expect(await errorsOf(validation(expression))).toContainEqual({
       code: 'POLICY_UNSUPPORTED',
       path: 'spec.validations[0].expression',
       message,
@@ -97,14 +97,14 @@ describe('what is refused when a policy loads', () => {
       'time has only toCron and truncate here: time.now is for variables and validations',
     ],
   ])('as a match condition: %s', async (expression, message) => {
-    expect(await faultsOf({ matchConditions: [{ name: 'a', expression }] })).toEqual([
+    expect(await errorsOf({ matchConditions: [{ name: 'a', expression }] })).toEqual([
       { code: 'POLICY_UNSUPPORTED', path: 'spec.matchConditions[0].expression', message },
     ])
   })
 
   test('namespaceObject where there is only a reference', async () => {
     const matchImageReferences = [{ expression: 'namespaceObject.metadata.name == ref' }]
-    expect(await faultsOf({ matchImageReferences })).toEqual([
+    expect(await errorsOf({ matchImageReferences })).toEqual([
       {
         code: 'POLICY_UNSUPPORTED',
         path: 'spec.matchImageReferences[0].expression',

@@ -3,7 +3,7 @@ import type { AdmissionStatus } from '#shared/admission/types.ts'
 import {
   MAX_AUDIT_VALUE_CHARS,
   MAX_CAUSE_CHARS,
-  MAX_LISTED_FAULTS,
+  MAX_LISTED_ERRORS,
   MAX_MESSAGE_CHARS,
 } from '#shared/limits/review.ts'
 import { decide, failsOpen } from '#shared/policy/decide.ts'
@@ -257,7 +257,7 @@ describe('decide', () => {
     const many = Array.from({ length: 30 }, (_, i) =>
       result({ policy: `p${i}`, status: 'fail', message: 'm', images }),
     )
-    expect(decide(many).status?.details?.causes).toHaveLength(MAX_LISTED_FAULTS)
+    expect(decide(many).status?.details?.causes).toHaveLength(MAX_LISTED_ERRORS)
   })
 })
 

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import type { CompiledPolicy, PolicyFault } from '#shared/policy/types.ts'
+import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
 
 /** A PEM public key (P-256) that nobody signs with. */
 export const PEM = `-----BEGIN PUBLIC KEY-----
@@ -22,7 +22,7 @@ export const POD_RULE = {
   resources: ['pods', 'pods/ephemeralcontainers'],
 }
 
-/** A document that loads without a fault or a note, its spec changed as a test needs it; undefined takes a field away. */
+/** A document that loads without an error or a note, its spec changed as a test needs it; undefined takes a field away. */
 export function policyDocument(spec: object = {}, name = 'must-sign') {
   return {
     apiVersion: 'policies.kyverno.io/v1',
@@ -46,21 +46,21 @@ export function load(documents: readonly object[], options?: LoadOptions) {
   return loadPolicies(files, options)
 }
 
-/** The compiled policy of a document that must load without a fault. */
+/** The compiled policy of a document that must load without an error. */
 export async function compiledPolicy(spec: object = {}, name?: string): Promise<CompiledPolicy> {
-  const { policies, faults } = await load([policyDocument(spec, name)], { kmsRegion: 'eu-west-1' })
-  expect(faults).toEqual([])
+  const { policies, errors } = await load([policyDocument(spec, name)], { kmsRegion: 'eu-west-1' })
+  expect(errors).toEqual([])
   return policies[0]!
 }
 
-/** Faults without their places. */
-export function said(faults: readonly PolicyFault[]) {
-  return faults.map(({ code, path, message }) => ({ code, path, message }))
+/** Errors without their places. */
+export function said(errors: readonly PolicyError[]) {
+  return errors.map(({ code, path, message }) => ({ code, path, message }))
 }
 
-/** Faults on one line each: `file:line:column CODE path: message`. */
-export function listed(faults: readonly PolicyFault[]): string[] {
-  return faults.map(
+/** Errors on one line each: `file:line:column CODE path: message`. */
+export function listed(errors: readonly PolicyError[]): string[] {
+  return errors.map(
     ({ file, line, column, code, path, message }) =>
       `${file}:${line}:${column} ${code} ${path}: ${message}`,
   )

@@ -185,7 +185,7 @@ describe('a host', () => {
       } catch (thrown) {
         expect(thrown).toMatchObject({
           code: 'CONFIG_INVALID',
-          faults: [1, 2, 4].map((at) => ({ path: `${option}[${at}]` })),
+          errors: [1, 2, 4].map((at) => ({ path: `${option}[${at}]` })),
         })
       }
     },

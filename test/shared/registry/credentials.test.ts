@@ -11,14 +11,14 @@ function encode(text: string): string {
   return Buffer.from(text).toString('base64')
 }
 
-/** The faults a config is refused with. */
-function faultsOf(config: unknown): readonly { path: string; message: string }[] {
+/** The errors a config is refused with. */
+function errorsOf(config: unknown): readonly { path: string; message: string }[] {
   try {
     parseDockerConfig(typeof config === 'string' ? config : JSON.stringify(config), 'regcred')
     return []
   } catch (thrown) {
     expect(thrown).toMatchObject({ code: 'CONFIG_INVALID' })
-    return (thrown as AdmissionError).faults
+    return (thrown as AdmissionError).errors
   }
 }
 
@@ -158,7 +158,7 @@ describe('an entry of a docker config', () => {
     { name: 'a list', entry: [], message: 'not an object' },
   ])('is refused with $name, and the secret not repeated', ({ entry, message }) => {
     const path = 'regcred.auths["registry.example"]'
-    expect(faultsOf({ auths: { 'registry.example': entry } })).toEqual([{ path, message }])
+    expect(errorsOf({ auths: { 'registry.example': entry } })).toEqual([{ path, message }])
   })
 })
 
@@ -166,43 +166,43 @@ describe('a docker config', () => {
   const entry = { auth: encode('user:pass') }
   const helper = 'credential helpers are not run here; write the credential into auths'
   test.each([
-    { name: 'with entries', config: { auths: { 'registry.example': entry } }, faults: [] },
-    { name: 'without entries', config: { auths: {} }, faults: [] },
-    { name: 'that is empty', config: {}, faults: [] },
+    { name: 'with entries', config: { auths: { 'registry.example': entry } }, errors: [] },
+    { name: 'without entries', config: { auths: {} }, errors: [] },
+    { name: 'that is empty', config: {}, errors: [] },
     {
       name: 'with other settings',
       config: { auths: {}, HttpHeaders: { a: 'b' }, detachKeys: 'x' },
-      faults: [],
+      errors: [],
     },
     {
       name: 'with credHelpers',
       config: { auths: { 'registry.example': entry }, credHelpers: { 'x.example': 'ecr-login' } },
-      faults: [{ path: 'regcred.credHelpers', message: helper }],
+      errors: [{ path: 'regcred.credHelpers', message: helper }],
     },
     {
       name: 'with credsStore',
       config: { credsStore: 'desktop' },
-      faults: [{ path: 'regcred.credsStore', message: helper }],
+      errors: [{ path: 'regcred.credsStore', message: helper }],
     },
     {
       name: 'with auths that are a list',
       config: { auths: [] },
-      faults: [{ path: 'regcred.auths', message: 'not an object' }],
+      errors: [{ path: 'regcred.auths', message: 'not an object' }],
     },
     {
       name: 'with auths that are null',
       config: { auths: null },
-      faults: [{ path: 'regcred.auths', message: 'not an object' }],
+      errors: [{ path: 'regcred.auths', message: 'not an object' }],
     },
     {
       name: 'that is a list',
       config: [],
-      faults: [{ path: 'regcred', message: 'not a JSON object' }],
+      errors: [{ path: 'regcred', message: 'not a JSON object' }],
     },
     {
       name: 'that is not JSON',
       config: '{"auths":{"a.example":{"auth":"s3cr3t"',
-      faults: [{ path: 'regcred', message: 'not a JSON object' }],
+      errors: [{ path: 'regcred', message: 'not a JSON object' }],
     },
     {
       name: 'with bad keys, all of them named, a login in one left out',
@@ -214,13 +214,13 @@ describe('a docker config', () => {
           'c.example:x': entry,
         },
       },
-      faults: ['a.example', 'b.example?x', '', 'c.example:x'].map((key) => ({
+      errors: ['a.example', 'b.example?x', '', 'c.example:x'].map((key) => ({
         path: `regcred.auths[${JSON.stringify(key)}]`,
         message: 'not host[:port][/path], with * only inside the labels of the host',
       })),
     },
-  ])('$name', ({ config, faults }) => {
-    expect(faultsOf(config)).toEqual(faults)
+  ])('$name', ({ config, errors }) => {
+    expect(errorsOf(config)).toEqual(errors)
   })
 })
 

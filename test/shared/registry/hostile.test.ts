@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushBlob } from '#cli/emulators/publish/push.ts'
-import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import {
   MAX_BLOB_EXCESS_BYTES,
   MAX_ERROR_BYTES,
@@ -51,86 +51,86 @@ function endlessBody() {
 }
 
 describe('a hostile registry', () => {
-  test.each<{ name: string; fault: RegistryFault; code: string; requests: number; ms?: number }>([
+  test.each<{ name: string; error: InjectedFailure; code: string; requests: number; ms?: number }>([
     {
       name: 'that cuts the connection is tried twice',
-      fault: { kind: 'down' },
+      error: { kind: 'down' },
       code: 'REGISTRY_UNREACHABLE',
       requests: 2,
     },
     {
       name: 'that never answers is given up, once',
-      fault: { kind: 'stall' },
+      error: { kind: 'stall' },
       code: 'REGISTRY_UNREACHABLE',
       requests: 1,
       ms: 50,
     },
     {
       name: 'that answers a byte at a time is given up',
-      fault: { kind: 'slow', everyMs: 5 },
+      error: { kind: 'slow', everyMs: 5 },
       code: 'REGISTRY_UNREACHABLE',
       requests: 1,
       ms: 100,
     },
     {
       name: 'that answers without end is too large',
-      fault: { kind: 'endless' },
+      error: { kind: 'endless' },
       code: 'REGISTRY_TOO_LARGE',
       requests: 1,
     },
     {
       name: 'that announces a gigabyte is too large',
-      fault: { kind: 'content-length', bytes: 2 ** 30 },
+      error: { kind: 'content-length', bytes: 2 ** 30 },
       code: 'REGISTRY_TOO_LARGE',
       requests: 1,
     },
     {
       name: 'that redirects for ever is left after five',
-      fault: { kind: 'redirect-loop' },
+      error: { kind: 'redirect-loop' },
       code: 'REGISTRY_UNREACHABLE',
       requests: 6,
     },
     {
       name: 'that throttles is tried twice',
-      fault: { kind: 'status', status: 429 },
+      error: { kind: 'status', status: 429 },
       code: 'REGISTRY_THROTTLED',
       requests: 2,
     },
     {
       name: 'that fails is tried twice',
-      fault: { kind: 'status', status: 500 },
+      error: { kind: 'status', status: 500 },
       code: 'REGISTRY_UNREACHABLE',
       requests: 2,
     },
     {
       name: 'that refuses is tried once',
-      fault: { kind: 'status', status: 403 },
+      error: { kind: 'status', status: 403 },
       code: 'REGISTRY_UNAUTHORIZED',
       requests: 1,
     },
     {
       name: 'that is a teapot is tried once',
-      fault: { kind: 'status', status: 418 },
+      error: { kind: 'status', status: 418 },
       code: 'REGISTRY_UNREACHABLE',
       requests: 1,
     },
     {
       name: 'that answers 204 has no manifest',
-      fault: { kind: 'status', status: 204 },
+      error: { kind: 'status', status: 204 },
       code: 'REGISTRY_UNREACHABLE',
       requests: 1,
     },
     {
       name: 'that redirects to nowhere is not followed',
-      fault: { kind: 'status', status: 302 },
+      error: { kind: 'status', status: 302 },
       code: 'REGISTRY_UNREACHABLE',
       requests: 1,
     },
-  ])('$name', async ({ fault, code, requests, ms = 5000 }) => {
+  ])('$name', async ({ error, code, requests, ms = 5000 }) => {
     const registry = await start()
     await pushImage(target(registry), { text: 'one', tag: 'v1' })
     registry.requests.length = 0
-    registry.faults.add(fault)
+    registry.errors.add(error)
     const session = client([registry], { callTimeoutMs: ms }).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe(code)
     expect(registry.requests).toHaveLength(requests)
@@ -140,8 +140,8 @@ describe('a hostile registry', () => {
   test('that is back at the second try is believed', async () => {
     const registry = await start()
     const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
-    for (const fault of [{ kind: 'down' }, { kind: 'status', status: 503 }] as const) {
-      registry.faults.add(fault, { times: 1 })
+    for (const error of [{ kind: 'down' }, { kind: 'status', status: 503 }] as const) {
+      registry.errors.add(error, { times: 1 })
       const manifest = await client([registry]).session(never()).manifest(app(registry), 'v1')
       expect(manifest?.descriptor).toEqual(image)
     }
@@ -166,7 +166,7 @@ describe('a hostile registry', () => {
     'javascript:0',
   ])('that redirects to %s is not followed', async (to) => {
     const registry = await start()
-    registry.faults.add({ kind: 'redirect', to })
+    registry.errors.add({ kind: 'redirect', to })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe('REGISTRY_FORBIDDEN_ADDRESS')
     expect(registry.requests).toHaveLength(1)
@@ -176,7 +176,7 @@ describe('a hostile registry', () => {
   test('that redirects back to another port of its own is elsewhere, too', async () => {
     const registry = await start()
     const other = await start()
-    registry.faults.add({ kind: 'redirect', to: `${other.url}/v2/app/manifests/v1` })
+    registry.errors.add({ kind: 'redirect', to: `${other.url}/v2/app/manifests/v1` })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe('REGISTRY_FORBIDDEN_ADDRESS')
     expect(other.requests).toEqual([])
@@ -187,10 +187,10 @@ describe('a hostile registry', () => {
     const storage = await start()
     const blob = await pushBlob(target(registry), Buffer.from('hello'))
     await pushBlob(target(storage), Buffer.from('hello'))
-    registry.faults.add({ kind: 'redirect', to: `${storage.url}/v2/app/blobs/${blob.digest}` })
+    registry.errors.add({ kind: 'redirect', to: `${storage.url}/v2/app/blobs/${blob.digest}` })
     const session = client([registry, storage]).session(never())
     expect(Buffer.from(await session.blob(app(registry), blob, 100)).toString()).toBe('hello')
-    storage.faults.add({ kind: 'wrong-bytes' })
+    storage.errors.add({ kind: 'wrong-bytes' })
     const another = client([registry, storage]).session(never())
     expect(await codeOf(another.blob(app(registry), blob, 100))).toBe('REGISTRY_DIGEST_MISMATCH')
   })
@@ -407,7 +407,7 @@ describe('messages', () => {
   test('hold the error code of a registry and nothing else it says', async () => {
     const registry = await start()
     const body = JSON.stringify({ errors: [{ code: 'DENIED', message: 'Bearer s3cr3t' }] })
-    registry.faults.add({ kind: 'status', status: 403, body })
+    registry.errors.add({ kind: 'status', status: 403, body })
     const session = client([registry]).session(never())
     await expect(session.manifest(app(registry), 'v1')).rejects.toMatchObject({
       message: `${registry.host}/app: answered 403 DENIED`,
@@ -421,7 +421,7 @@ describe('messages', () => {
     { name: 'nothing', body: '' },
   ])('pass on no $name', async ({ body }) => {
     const registry = await start()
-    registry.faults.add({ kind: 'status', status: 403, body })
+    registry.errors.add({ kind: 'status', status: 403, body })
     const session = client([registry]).session(never())
     await expect(session.manifest(app(registry), 'v1')).rejects.toMatchObject({
       message: `${registry.host}/app: answered 403`,
@@ -430,7 +430,7 @@ describe('messages', () => {
 
   test('name no query of a redirect', async () => {
     const registry = await start()
-    registry.faults.add({ kind: 'redirect', to: 'https://10.0.0.1/blob?signature=s3cr3t' })
+    registry.errors.add({ kind: 'redirect', to: 'https://10.0.0.1/blob?signature=s3cr3t' })
     const session = client([registry]).session(never())
     await expect(session.manifest(app(registry), 'v1')).rejects.toMatchObject({
       message: expect.not.stringContaining('s3cr3t'),

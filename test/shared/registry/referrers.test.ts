@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { OCI_INDEX, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
-import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { app, client, codeOf, never, start, target } from './setup.ts'
 
@@ -17,35 +17,35 @@ const WEB_PAGE = () => '/-/v2/packages/container/package/shop%2Fapp%2Freferrers%
 const SAME_API = (digest: string) => `/v2/app/referrers/${digest}`
 
 /** A registry that redirects the referrers of its image to another server. */
-async function redirecting(path: (digest: string) => string, fault?: RegistryFault) {
+async function redirecting(path: (digest: string) => string, error?: InjectedFailure) {
   const registry = await start({ referrersApi: false })
   const other = await start()
   const image = await pushImage(target(registry), { text: 'one' })
   const headers = { location: `${other.url}${path(image.digest)}` }
-  registry.faults.add({ kind: 'status', status: 303, headers }, { on: /referrers/ })
-  if (fault !== undefined) other.faults.add(fault)
+  registry.errors.add({ kind: 'status', status: 303, headers }, { on: /referrers/ })
+  if (error !== undefined) other.errors.add(error)
   const list = (options = {}, signal = never()) =>
     client([registry, other], options).session(signal).referrers(app(registry), image.digest)
   return { registry, other, image, list }
 }
 
-const status = (status: number): RegistryFault => ({ kind: 'status', status, headers: HTML })
+const status = (status: number): InjectedFailure => ({ kind: 'status', status, headers: HTML })
 
-/** `code` is the fault that stands if the server is the registry's API. */
-const NO_INDEX: { name: string; fault: RegistryFault; code?: string }[] = [
-  { name: 'throttles', fault: status(429), code: 'REGISTRY_THROTTLED' },
-  { name: 'fails', fault: status(502), code: 'REGISTRY_UNREACHABLE' },
-  { name: 'asks for a login', fault: status(401), code: 'REGISTRY_UNREACHABLE' },
-  { name: 'refuses', fault: status(403), code: 'REGISTRY_UNREACHABLE' },
-  { name: 'cuts the connection', fault: { kind: 'down' }, code: 'REGISTRY_UNREACHABLE' },
-  { name: 'redirects for ever', fault: { kind: 'redirect-loop' }, code: 'REGISTRY_UNREACHABLE' },
-  { name: 'has no such page', fault: status(404) },
-  { name: 'shows a page', fault: status(200), code: 'REGISTRY_UNREACHABLE' },
+/** `code` is the error that stands if the server is the registry's API. */
+const NO_INDEX: { name: string; error: InjectedFailure; code?: string }[] = [
+  { name: 'throttles', error: status(429), code: 'REGISTRY_THROTTLED' },
+  { name: 'fails', error: status(502), code: 'REGISTRY_UNREACHABLE' },
+  { name: 'asks for a login', error: status(401), code: 'REGISTRY_UNREACHABLE' },
+  { name: 'refuses', error: status(403), code: 'REGISTRY_UNREACHABLE' },
+  { name: 'cuts the connection', error: { kind: 'down' }, code: 'REGISTRY_UNREACHABLE' },
+  { name: 'redirects for ever', error: { kind: 'redirect-loop' }, code: 'REGISTRY_UNREACHABLE' },
+  { name: 'has no such page', error: status(404) },
+  { name: 'shows a page', error: status(200), code: 'REGISTRY_UNREACHABLE' },
 ]
 
 describe('referrers that are redirected to a web page', () => {
-  test.each(NO_INDEX)('come from the fallback tag when it $name', async ({ fault }) => {
-    const { registry, image, list } = await redirecting(WEB_PAGE, fault)
+  test.each(NO_INDEX)('come from the fallback tag when it $name', async ({ error }) => {
+    const { registry, image, list } = await redirecting(WEB_PAGE, error)
     expect(await list()).toEqual(NONE)
     const pushed = await pushReferrer(target(registry), image, SBOM)
     expect(await list()).toMatchObject({ descriptors: [pushed], omitted: 0 })
@@ -76,7 +76,7 @@ describe('referrers that are redirected to a web page', () => {
 
   test('cannot be told when the fallback tag cannot be read either', async () => {
     const { registry, list } = await redirecting(WEB_PAGE, status(429))
-    registry.faults.add(status(503), { on: /manifests/ })
+    registry.errors.add(status(503), { on: /manifests/ })
     expect(await codeOf(list())).toBe('REGISTRY_UNREACHABLE')
   })
 
@@ -106,16 +106,16 @@ describe('referrers that are redirected to the API of another registry', () => {
     expect(await list()).toMatchObject({ descriptors: [pushed], omitted: 0 })
   })
 
-  test.each(NO_INDEX)('come from a fallback tag when it $name', async ({ fault }) => {
-    const { registry, image, list } = await redirecting(SAME_API, fault)
+  test.each(NO_INDEX)('come from a fallback tag when it $name', async ({ error }) => {
+    const { registry, image, list } = await redirecting(SAME_API, error)
     const pushed = await pushReferrer(target(registry), image, SBOM)
     expect(await list()).toMatchObject({ descriptors: [pushed], omitted: 0 })
   })
 
   test.each(NO_INDEX)(
     'are none without a fallback tag only if it has no such API: it $name',
-    async ({ fault, code = 'no error' }) => {
-      const { list } = await redirecting(SAME_API, fault)
+    async ({ error, code = 'no error' }) => {
+      const { list } = await redirecting(SAME_API, error)
       expect(await codeOf(list())).toBe(code)
     },
   )
@@ -123,8 +123,8 @@ describe('referrers that are redirected to the API of another registry', () => {
 
 test('a redirect within the registry that ends in throttling cannot tell', async () => {
   const registry = await start()
-  registry.faults.add({ kind: 'redirect', to: '/busy' }, { on: /referrers/ })
-  registry.faults.add(status(429), { on: /busy/ })
+  registry.errors.add({ kind: 'redirect', to: '/busy' }, { on: /referrers/ })
+  registry.errors.add(status(429), { on: /busy/ })
   const session = client([registry]).session(never())
   const listed = session.referrers(app(registry), `sha256:${'2'.repeat(64)}`)
   expect(await codeOf(listed)).toBe('REGISTRY_THROTTLED')

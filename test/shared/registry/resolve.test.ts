@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { OCI_MANIFEST } from '#cli/emulators/publish/push.ts'
-import type { RegistryFault } from '#cli/emulators/registry/faults.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import type { LocalRegistryOptions } from '#cli/emulators/registry/server.ts'
 import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { app, client, codeOf, never, paths, reference, start, target } from './setup.ts'
@@ -10,12 +10,12 @@ const HEAD = 'HEAD /v2/app/manifests/v1'
 const GET = 'GET /v2/app/manifests/v1'
 const OTHER = `sha256:${'1'.repeat(64)}`
 
-/** A registry with `app:v1`, which answers HEAD with the fault. */
-async function holding(fault?: RegistryFault, options: LocalRegistryOptions = {}) {
+/** A registry with `app:v1`, which answers HEAD with the error. */
+async function holding(error?: InjectedFailure, options: LocalRegistryOptions = {}) {
   const registry = await start(options)
   const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
   registry.requests.length = 0
-  if (fault !== undefined) registry.faults.add(fault, { on: /^HEAD/ })
+  if (error !== undefined) registry.errors.add(error, { on: /^HEAD/ })
   const session = client([registry]).session(never())
   const resolve = async (part: { tag?: string; digest?: string } = { tag: 'v1' }) =>
     (await session.resolve(reference(registry, part))).descriptor
@@ -23,7 +23,7 @@ async function holding(fault?: RegistryFault, options: LocalRegistryOptions = {}
 }
 
 /** An answer that names another manifest; an undefined header is left out. */
-function naming(changes: Record<string, string | undefined> = {}): RegistryFault {
+function naming(changes: Record<string, string | undefined> = {}): InjectedFailure {
   const all = {
     'docker-content-digest': OTHER,
     'content-type': OCI_MANIFEST,
@@ -47,24 +47,24 @@ describe('resolving by HEAD', () => {
     expect(paths(registry)).toEqual([HEAD, expect.stringContaining('GET /token'), HEAD])
   })
 
-  test.each<{ name: string; fault: RegistryFault }>([
-    { name: 'no digest', fault: naming({ 'docker-content-digest': undefined }) },
-    { name: 'a digest of another kind', fault: naming({ 'docker-content-digest': 'sha512:00' }) },
-    { name: 'two digests', fault: naming({ 'docker-content-digest': `${OTHER}, ${OTHER}` }) },
-    { name: 'no length', fault: naming({ 'content-length': undefined }) },
-    { name: 'the length of its own empty body', fault: naming({ 'content-length': '0' }) },
-    { name: 'the length of a compressed body', fault: naming({ 'content-encoding': 'gzip' }) },
+  test.each<{ name: string; error: InjectedFailure }>([
+    { name: 'no digest', error: naming({ 'docker-content-digest': undefined }) },
+    { name: 'a digest of another kind', error: naming({ 'docker-content-digest': 'sha512:00' }) },
+    { name: 'two digests', error: naming({ 'docker-content-digest': `${OTHER}, ${OTHER}` }) },
+    { name: 'no length', error: naming({ 'content-length': undefined }) },
+    { name: 'the length of its own empty body', error: naming({ 'content-length': '0' }) },
+    { name: 'the length of a compressed body', error: naming({ 'content-encoding': 'gzip' }) },
     {
       name: 'a length past the bound',
-      fault: naming({ 'content-length': `${MAX_MANIFEST_BYTES + 1}` }),
+      error: naming({ 'content-length': `${MAX_MANIFEST_BYTES + 1}` }),
     },
-    { name: 'a generic type', fault: naming({ 'content-type': 'application/json' }) },
+    { name: 'a generic type', error: naming({ 'content-type': 'application/json' }) },
     ...[400, 401, 403, 404, 405, 501].map((status) => ({
       name: `status ${status}`,
-      fault: { kind: 'status', status } as const,
+      error: { kind: 'status', status } as const,
     })),
-  ])('leaves it to a GET when the answer has $name', async ({ fault }) => {
-    const { registry, image, session, resolve } = await holding(fault)
+  ])('leaves it to a GET when the answer has $name', async ({ error }) => {
+    const { registry, image, session, resolve } = await holding(error)
     expect(await resolve()).toEqual(image)
     await resolve({ digest: image.digest })
     await session.manifest(app(registry), image.digest)
@@ -82,7 +82,7 @@ describe('resolving by HEAD', () => {
 
   test('a refusal has the reason that only a GET gives', async () => {
     const { registry, resolve } = await holding()
-    registry.faults.add({ kind: 'status', status: 403, body: '{"errors":[{"code":"DENIED"}]}' })
+    registry.errors.add({ kind: 'status', status: 403, body: '{"errors":[{"code":"DENIED"}]}' })
     await expect(resolve()).rejects.toThrow('answered 403 DENIED')
   })
 
@@ -95,7 +95,7 @@ describe('resolving by HEAD', () => {
   test('the manifest behind a digest that a header named is still hashed', async () => {
     const { registry, session, resolve } = await holding()
     const { digest } = await resolve()
-    registry.faults.add({ kind: 'wrong-bytes' })
+    registry.errors.add({ kind: 'wrong-bytes' })
     expect(await codeOf(session.manifest(app(registry), digest))).toBe('REGISTRY_DIGEST_MISMATCH')
   })
 })

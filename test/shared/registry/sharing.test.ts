@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { sha256Digest, utf8 } from '#shared/bytes.ts'
 import { MAX_SESSION_BYTES } from '#shared/limits/registry.ts'
+import { createCircuitBreakers } from '#shared/registry/circuit-breaker.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
-import { rememberSilence } from '#shared/registry/silence.ts'
 import type { RegistrySession } from '#shared/registry/types.ts'
 import { codeOf, never } from './setup.ts'
 
@@ -115,7 +115,7 @@ test.each([
 
 test('a silent repository is remembered by the longest wait, not by the last', async () => {
   let now = 0
-  const silenceFor = rememberSilence(() => now)
+  const silenceFor = createCircuitBreakers(() => now)
   const open = () => silenceFor({ cluster: 'prod', silent: [], timeMs: 5000 })
   const fail = async () => {
     await null

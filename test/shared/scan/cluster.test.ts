@@ -256,8 +256,8 @@ describe('beside a dump of the cluster', () => {
     ['what another client would remove is unknown', [bare], [hasOwner, live(labelled)], 'unknown'],
     ['unless the manifest has all that is needed', [labelled], [hasOwner, live(labelled)], 'pass'],
   ])('%s', async (_, files, cluster, verdict) => {
-    const { faults, objects } = await scanned(yamlOf(...files), cluster)
-    expect([faults, objects[0]?.verdict]).toEqual([[], verdict])
+    const { faults: errors, objects } = await scanned(yamlOf(...files), cluster)
+    expect([errors, objects[0]?.verdict]).toEqual([[], verdict])
   })
 
   test('a library does not replace the stored policy of the same name', async () => {

@@ -227,7 +227,7 @@ describe('secretKeyRing', () => {
     expect(() => secretKeyRing(secrets, nodeHash)).toThrow(
       expect.objectContaining({
         code: 'CONFIG_INVALID',
-        faults: [expect.objectContaining({ path })],
+        errors: [expect.objectContaining({ path })],
       }),
     )
   })

@@ -98,9 +98,9 @@ describe('a registry without the referrers API', () => {
 
   test('an error is neither "unsigned" nor a pass', async () => {
     const image = await stage.image()
-    stage.registry.faults.add({ kind: 'status', status: 500 }, { on: /referrers/ })
+    stage.registry.errors.add({ kind: 'status', status: 500 }, { on: /referrers/ })
     const { status } = await stage.verify(image, await attestorOf())
-    stage.registry.faults.clear()
+    stage.registry.errors.clear()
     expect(status).toBe('inconclusive')
   })
 })

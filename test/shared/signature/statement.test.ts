@@ -55,7 +55,7 @@ describe('what a statement says of an image', () => {
   })
 
   test('nothing but its own fault comes of any bytes and of any JSON', () => {
-    const faults = (run: () => unknown) => {
+    const errors = (run: () => unknown) => {
       try {
         run()
         return 'no error'
@@ -71,13 +71,13 @@ describe('what a statement says of an image', () => {
           statement({ subject: list }),
           statement({ subject: [subject(annotations)] }),
         ]
-        for (const value of values) expect(expected).toContain(faults(() => read(value)))
+        for (const value of values) expect(expected).toContain(errors(() => read(value)))
       }),
     )
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         const run = () => readStatement(new Uint8Array(bytes), DIGEST, [SIGN_PREDICATE])
-        expect(expected).toContain(faults(run))
+        expect(expected).toContain(errors(run))
       }),
     )
   })

@@ -40,7 +40,7 @@ beforeAll(async () => {
   stage = await openStage()
   attestor = await attestorOf(keyPair('P-256').publicKey)
 })
-afterEach(() => stage.registry.faults.clear())
+afterEach(() => stage.registry.errors.clear())
 afterAll(() => stage.close())
 
 const codeOf = (verification: Verification) =>
@@ -94,7 +94,7 @@ describe('both layouts are looked at', () => {
   test('and one that does not answer does not hold up the other', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
-    stage.registry.faults.add({ kind: 'stall' }, { on: /referrers/ })
+    stage.registry.errors.add({ kind: 'stall' }, { on: /referrers/ })
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
 
@@ -208,62 +208,62 @@ describe('the verifier cannot tell', () => {
   test.each([
     {
       name: 'when the registry is down',
-      fault: { kind: 'down' },
+      error: { kind: 'down' },
       on: /./,
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'when the signature tag cannot be read',
-      fault: { kind: 'status', status: 503 },
+      error: { kind: 'status', status: 503 },
       on: /manifests\/sha256-/,
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'when the referrers cannot be listed',
-      fault: { kind: 'status', status: 500 },
+      error: { kind: 'status', status: 500 },
       on: /referrers/,
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'when the registry throttles',
-      fault: { kind: 'status', status: 429 },
+      error: { kind: 'status', status: 429 },
       on: /referrers/,
       code: 'REGISTRY_THROTTLED',
     },
     {
       name: 'when the registry wants a login',
-      fault: { kind: 'status', status: 403 },
+      error: { kind: 'status', status: 403 },
       on: /referrers/,
       code: 'REGISTRY_UNAUTHORIZED',
     },
     {
       name: 'when the signature tag is answered with a status of a proxy',
-      fault: { kind: 'status', status: 408 },
+      error: { kind: 'status', status: 408 },
       on: /manifests\/sha256-/,
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'when the referrers lead in a circle',
-      fault: { kind: 'redirect-loop' },
+      error: { kind: 'redirect-loop' },
       on: /referrers/,
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'when a payload has other bytes than its digest says',
-      fault: { kind: 'wrong-bytes' },
+      error: { kind: 'wrong-bytes' },
       on: /blobs/,
       code: 'REGISTRY_DIGEST_MISMATCH',
     },
     {
       name: 'when a payload cannot be read',
-      fault: { kind: 'down' },
+      error: { kind: 'down' },
       on: /blobs/,
       code: 'REGISTRY_UNREACHABLE',
     },
-  ] as const)('$name', async ({ fault, on, code }) => {
+  ] as const)('$name', async ({ error, on, code }) => {
     const image = await stage.image()
     await signImage(stage.target, image, [theirs], 'tag')
-    stage.registry.faults.add(fault, { on })
+    stage.registry.errors.add(error, { on })
     const verification = await stage.verify(image, attestor)
     expect(codeOf(verification)).toBe(code)
     expect(detailsOf(verification)).toContainEqual(expect.stringMatching(new RegExp(`^${code}: `)))
@@ -272,7 +272,7 @@ describe('the verifier cannot tell', () => {
   test('when its time is up', async () => {
     const image = await stage.image()
     const controller = new AbortController()
-    stage.registry.faults.add({ kind: 'stall' })
+    stage.registry.errors.add({ kind: 'stall' })
     const verifying = stage.verify(image, attestor, { signal: controller.signal })
     controller.abort()
     expect(codeOf(await verifying)).toBe('DEADLINE_EXCEEDED')
@@ -301,7 +301,7 @@ describe('the verifier cannot tell', () => {
   test('but it can when the other layout holds a good signature', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'dsse')
-    stage.registry.faults.add({ kind: 'status', status: 503 }, { on: /\.sig/ })
+    stage.registry.errors.add({ kind: 'status', status: 503 }, { on: /\.sig/ })
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
 })
@@ -354,7 +354,7 @@ describe('verdicts are remembered', () => {
     const ask = verifierAt({ now: NOW })
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
-    const heal = stage.registry.faults.add({ kind: 'down' })
+    const heal = stage.registry.errors.add({ kind: 'down' })
     expect((await ask(image)).status).toBe('inconclusive')
     heal()
     expect(await ask(image)).toEqual({ status: 'verified', asked: true })

@@ -31,8 +31,8 @@ async function policyNamed(
   documents: readonly PolicyText[],
   start: string,
 ): Promise<CompanionPolicy> {
-  const { objects, faults } = await companion(documents)
-  expect(faults).toEqual([])
+  const { objects, errors } = await companion(documents)
+  expect(errors).toEqual([])
   const found = objects.find(
     ({ kind, metadata }) => kind === 'ValidatingAdmissionPolicy' && metadata.name.startsWith(start),
   )

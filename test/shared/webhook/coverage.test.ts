@@ -313,8 +313,8 @@ async function check(
 
 async function checkAll(texts: readonly object[], how: WebhookOptions, requests: readonly Asked[]) {
   const policies = await loaded(texts as PolicyText[])
-  const { mutating, validating, faults } = await generateWebhooks(policies, how)
-  const others = faults.filter(({ message }) => !message.startsWith('its rules are about nothing'))
+  const { mutating, validating, errors } = await generateWebhooks(policies, how)
+  const others = errors.filter(({ message }) => !message.startsWith('its rules are about nothing'))
   expect(others).toEqual([])
   for (const one of requests) {
     if (how.excludeBootstrap && one.resource === 'nodes') continue
@@ -353,8 +353,8 @@ describe('the webhooks of any set of policies', () => {
         fc.array(asked, { minLength: 20, maxLength: 20 }),
         async (texts, how, requests) => {
           const { mutating } = await generateWebhooks(await loaded(texts as PolicyText[]), how)
-          const { objects, faults } = await companionPolicies(mutating, how)
-          expect(faults).toEqual([])
+          const { objects, errors } = await companionPolicies(mutating, how)
+          expect(errors).toEqual([])
           const refusing = objects.flatMap((object) =>
             object.kind === 'ValidatingAdmissionPolicy' && object.spec.failurePolicy === 'Fail'
               ? [object.spec.matchConstraints]

@@ -23,8 +23,8 @@ async function generated(
   documents: readonly PolicyText[],
   options: Partial<WebhookOptions> = {},
 ): Promise<{ mutating: Webhook[]; validating: Webhook[]; notes: readonly { message: string }[] }> {
-  const { mutating, validating, faults, notes } = await generate(documents, options)
-  expect(faults).toEqual([])
+  const { mutating, validating, errors, notes } = await generate(documents, options)
+  expect(errors).toEqual([])
   return {
     mutating: withoutOurs(mutating).webhooks,
     validating: withoutOurs(validating).webhooks,
@@ -884,8 +884,8 @@ describe('generateWebhooks', () => {
   describe('what is refused', () => {
     test('two policies of one name', async () => {
       const policies = [...(await compiled({ name: 'a' })), ...(await compiled({ name: 'a' }))]
-      const { faults } = await generateWebhooks(policies, OPTIONS)
-      expect(faults).toEqual([
+      const { errors } = await generateWebhooks(policies, OPTIONS)
+      expect(errors).toEqual([
         {
           path: 'policy a',
           message:
@@ -897,8 +897,8 @@ describe('generateWebhooks', () => {
     test('a namespaced policy that is about nothing but what is in no namespace', async () => {
       const rule = { ...POD_RULE, resources: ['nodes'], scope: 'Cluster' }
       const spec = { matchConstraints: { resourceRules: [rule] } }
-      const { faults } = await generate([{ name: 'n', namespace: 'team-a', spec }])
-      expect(faults).toEqual([
+      const { errors } = await generate([{ name: 'n', namespace: 'team-a', spec }])
+      expect(errors).toEqual([
         {
           path: 'policy team-a/n (0.yaml:1)',
           message:
@@ -938,8 +938,8 @@ describe('generateWebhooks', () => {
         message: /^namespaceSelector: no value of label "kubernetes.io\/metadata.name" is allowed/,
       },
     ])('$name', async ({ document, options, message }) => {
-      const { faults, validating } = await generate([document], options)
-      expect(faults.map((fault) => fault.message)).toEqual([expect.stringMatching(message)])
+      const { errors, validating } = await generate([document], options)
+      expect(errors.map((error) => error.message)).toEqual([expect.stringMatching(message)])
       // Never widened: what is there matches nothing.
       expect(validating.webhooks).toHaveLength(1)
     })
@@ -949,17 +949,17 @@ describe('generateWebhooks', () => {
         kind: 'url' as const,
         base: 'http://user@admission.example.com/?token=secret',
       }
-      const { faults } = await generate([{}], { target })
-      expect(faults.map(({ path }) => path)).toEqual([
+      const { errors } = await generate([{}], { target })
+      expect(errors.map(({ path }) => path)).toEqual([
         ...Array(3).fill('MutatingWebhookConfiguration webhooks[0].clientConfig.url'),
         ...Array(3).fill('ValidatingWebhookConfiguration webhooks[0].clientConfig.url'),
       ])
-      expect(JSON.stringify(faults)).not.toContain('secret')
+      expect(JSON.stringify(errors)).not.toContain('secret')
       const names = Array.from({ length: 50 }, (_, index) => ({
         name: `${'x'.repeat(200)}-${index}`,
       }))
       const long = await generate(names)
-      expect(long.faults.map(({ message }) => message)).toEqual([
+      expect(long.errors.map(({ message }) => message)).toEqual([
         expect.stringMatching(/has 10\d+ characters/),
         expect.stringMatching(/has 10\d+ characters/),
       ])

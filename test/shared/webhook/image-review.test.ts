@@ -4,11 +4,11 @@ import {
   serverKubeconfig,
 } from '#shared/webhook/admission-configuration.ts'
 import {
-  type ReviewPluginConfig,
-  reviewPluginConfig,
-  reviewPluginFaults,
-  reviewPluginKubeconfig,
-} from '#shared/webhook/review-plugin.ts'
+  type ImagePolicyWebhookConfig,
+  imagePolicyWebhookConfig,
+  imagePolicyWebhookErrors,
+  imagePolicyWebhookKubeconfig,
+} from '#shared/webhook/image-policy-webhook.ts'
 import type { WebhookTarget } from '#shared/webhook/types.ts'
 
 const URL = 'https://admission.example.com/v1/prod/token/image-review'
@@ -16,7 +16,7 @@ const OPTIONS = { url: URL, folder: '/etc/x', credentials: [] }
 
 describe('imagePolicyOf', () => {
   test('says everything, and admits nothing because nobody answered', () => {
-    expect(reviewPluginConfig(OPTIONS)).toEqual({
+    expect(imagePolicyWebhookConfig(OPTIONS)).toEqual({
       kubeConfigFile: '/etc/x/image-policy-kubeconfig.yaml',
       allowTTL: 300,
       denyTTL: 30,
@@ -26,25 +26,25 @@ describe('imagePolicyOf', () => {
   })
 
   test('0 s are -1, since 0 is the default of the API server', () => {
-    const policy = reviewPluginConfig({ ...OPTIONS, allowTTLSeconds: 0, denyTTLSeconds: 0 })
+    const policy = imagePolicyWebhookConfig({ ...OPTIONS, allowTTLSeconds: 0, denyTTLSeconds: 0 })
     expect([policy.allowTTL, policy.denyTTL]).toEqual([-1, -1])
-    expect(reviewPluginFaults(policy, URL)).toEqual([])
+    expect(imagePolicyWebhookErrors(policy, URL)).toEqual([])
   })
 })
 
 describe('imagePolicyFaults', () => {
-  const fine = reviewPluginConfig(OPTIONS)
+  const fine = imagePolicyWebhookConfig(OPTIONS)
 
-  test.each<[string, Partial<ReviewPluginConfig>]>([
+  test.each<[string, Partial<ImagePolicyWebhookConfig>]>([
     ['the least that is kept', { allowTTL: 2, denyTTL: 2, retryBackoff: 1 }],
     ['the most that is kept', { allowTTL: 1800, denyTTL: 1800, retryBackoff: 300_000 }],
     ['the default of the API server', { allowTTL: 0, denyTTL: 0, retryBackoff: 0 }],
     ['nothing', { allowTTL: -1, denyTTL: -1, retryBackoff: -1 }],
   ])('takes %s', (_, changes) => {
-    expect(reviewPluginFaults({ ...fine, ...changes }, URL)).toEqual([])
+    expect(imagePolicyWebhookErrors({ ...fine, ...changes }, URL)).toEqual([])
   })
 
-  test.each<[string, Partial<ReviewPluginConfig>, string, string]>([
+  test.each<[string, Partial<ImagePolicyWebhookConfig>, string, string]>([
     [
       'the lower bound itself',
       { allowTTL: 1 },
@@ -85,15 +85,15 @@ describe('imagePolicyFaults', () => {
       'Invalid value: true: pods would be admitted whenever nobody answers',
     ],
   ])('refuses %s', (_, changes, name, message) => {
-    expect(reviewPluginFaults({ ...fine, ...changes }, URL)).toEqual([
+    expect(imagePolicyWebhookErrors({ ...fine, ...changes }, URL)).toEqual([
       { path: `imagePolicy.${name}`, message },
     ])
   })
 
   test('tells everything at once, and no URL', () => {
     const policy = { ...fine, allowTTL: 1, denyTTL: 1, retryBackoff: -9, defaultAllow: true }
-    const faults = reviewPluginFaults(policy, 'http://u:secret@a/?token=secret')
-    expect(faults.map(({ path }) => path)).toEqual([
+    const errors = imagePolicyWebhookErrors(policy, 'http://u:secret@a/?token=secret')
+    expect(errors.map(({ path }) => path)).toEqual([
       'server',
       'server',
       'server',
@@ -102,14 +102,14 @@ describe('imagePolicyFaults', () => {
       'imagePolicy.retryBackoff',
       'imagePolicy.defaultAllow',
     ])
-    expect(JSON.stringify(faults)).not.toContain('secret')
+    expect(JSON.stringify(errors)).not.toContain('secret')
   })
 })
 
 describe('imagePolicyKubeconfig', () => {
   test('leads to the URL, trusts the given authorities and names files for the rest', () => {
     const credentials = ['certificate', 'bearer'] as const
-    expect(reviewPluginKubeconfig({ ...OPTIONS, credentials, caBundle: 'Q0E=' })).toEqual({
+    expect(imagePolicyWebhookKubeconfig({ ...OPTIONS, credentials, caBundle: 'Q0E=' })).toEqual({
       apiVersion: 'v1',
       kind: 'Config',
       clusters: [
@@ -131,7 +131,7 @@ describe('imagePolicyKubeconfig', () => {
   })
 
   test('trusts system roots where no authority is given', () => {
-    expect(reviewPluginKubeconfig(OPTIONS)).toMatchObject({
+    expect(imagePolicyWebhookKubeconfig(OPTIONS)).toMatchObject({
       clusters: [{ name: 'countersign', cluster: { server: URL } }],
       users: [{ name: 'api-server', user: {} }],
     })

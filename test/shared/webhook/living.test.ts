@@ -16,8 +16,8 @@ const OWNED = { owner: { controller: true } }
 async function called(specs: Record<string, unknown>[], what: Partial<Asked>): Promise<string[]> {
   const policies = await compiled(...specs.map((spec, i) => ({ name: `p${i}`, spec })))
   const target = { kind: 'url' as const, base: 'https://admission.example.com/v1/prod/token' }
-  const { mutating, validating, faults } = await generateWebhooks(policies, { target })
-  expect(faults).toEqual([])
+  const { mutating, validating, errors } = await generateWebhooks(policies, { target })
+  expect(errors).toEqual([])
   const spec = { template: { metadata: { labels: { app: 'web' } }, spec: {} } }
   const asked: Asked = {
     ...SET,

@@ -34,14 +34,14 @@ export function policyDocument({ name = 'p', namespace, spec = {} }: PolicyText)
   }
 }
 
-/** The policies of these documents, compiled. Fails where one has a fault. */
+/** The policies of these documents, compiled. Fails where one has an error. */
 export async function compiled(...documents: readonly PolicyText[]): Promise<CompiledPolicy[]> {
   const files = documents.map((document, index) => ({
     name: `${index}.yaml`,
     text: JSON.stringify(policyDocument(document)),
   }))
-  const { policies, faults } = await loadPolicies(files)
-  if (faults.length > 0) throw new TypeError(JSON.stringify(faults))
+  const { policies, errors } = await loadPolicies(files)
+  if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
   return [...policies]
 }
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { urlFaults } from '#shared/webhook/client-config.ts'
+import { urlErrors } from '#shared/webhook/client-config.ts'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
 
@@ -21,7 +21,7 @@ function configuration(changes: object = {}, kind = 'ValidatingWebhookConfigurat
   }
 }
 
-/** The first line of each fault, without the long explanations of what a name consists of. */
+/** The first line of each error, without the long explanations of what a name consists of. */
 function messages(value: unknown, options: { minor?: number; isStatic?: boolean } = {}): string[] {
   return validateWebhookConfiguration(value as WebhookConfiguration, options).map(
     ({ path, message }) =>
@@ -29,7 +29,7 @@ function messages(value: unknown, options: { minor?: number; isStatic?: boolean 
   )
 }
 
-const servicePathFaults = (path: string) =>
+const servicePathErrors = (path: string) =>
   messages(configuration({ clientConfig: { service: { namespace: 'a', name: 'b', path } } }))
 
 const AT = 'ValidatingWebhookConfiguration webhooks[0].'
@@ -266,7 +266,7 @@ describe('urlFaults', () => {
     'https://[2001:db8::1]:8443/',
     'HTTPS://a/%20?',
   ])('%s is accepted', (url) => {
-    expect(urlFaults(url)).toEqual([])
+    expect(urlErrors(url)).toEqual([])
   })
 
   test.each<[string, RegExp[]]>([
@@ -283,7 +283,7 @@ describe('urlFaults', () => {
     ['https://a/\n', [/must be a valid URL/]],
     ['', [/URL scheme/, /host must be/]],
   ])('%s is refused', (url, expected) => {
-    expect(urlFaults(url)).toEqual(expected.map((each) => expect.stringMatching(each)))
+    expect(urlErrors(url)).toEqual(expected.map((each) => expect.stringMatching(each)))
   })
 })
 
@@ -291,7 +291,7 @@ describe('the path of a Service', () => {
   test.each(['', '/', '/a', '/a/b.c/', '/v1/prod/abc/ivpol/validate/a'])(
     '%s is accepted',
     (path) => {
-      expect(servicePathFaults(path)).toEqual([])
+      expect(servicePathErrors(path)).toEqual([])
     },
   )
 
@@ -301,7 +301,7 @@ describe('the path of a Service', () => {
     ['/a//b', 1],
     ['/A/b_c', 2],
   ])('%s has %i faults', (path, count) => {
-    expect(servicePathFaults(path)).toHaveLength(count)
+    expect(servicePathErrors(path)).toHaveLength(count)
   })
 
   test.each([
@@ -313,7 +313,7 @@ describe('the path of a Service', () => {
     '/v1/prod/SecretToken_',
     'https://u:secrettoken@a/secrettoken?secrettoken#secrettoken',
   ])('what is said of %s does not hold it: the path has the token of a cluster', (text) => {
-    const said = [...servicePathFaults(text), ...urlFaults(text)]
+    const said = [...servicePathErrors(text), ...urlErrors(text)]
     expect(said.length).toBeGreaterThan(1)
     expect(said.join()).not.toMatch(/secrettoken/i)
   })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
 import { parseJson } from '#shared/json.ts'
 import { readCommonYaml } from '#shared/yaml/common.ts'
-import { jsonOutline } from '#shared/yaml/json-text.ts'
+import { parseJsonNodes } from '#shared/yaml/json-text.ts'
 import { readUncommonYaml } from '#shared/yaml/uncommon.ts'
 import { YamlTexts } from './texts.ts'
 
@@ -20,7 +20,7 @@ test('the fast parser gives the values, places and comments of the library, or g
     const fast = readCommonYaml(text, 1000)
     if (fast === undefined || COMMENT_BEFORE_COMMA.test(text)) continue
     const slow = readUncommonYaml(text)
-    if ('faults' in slow && SHALLOW.test(slow.faults[0]?.message ?? '')) continue
+    if ('errors' in slow && SHALLOW.test(slow.errors[0]?.message ?? '')) continue
     deepStrictEqual({ text, ...fast }, { text, ...slow })
     compared++
   }
@@ -31,7 +31,7 @@ test('places in JSON are those that the library finds', () => {
   const texts = new YamlTexts(2)
   for (let round = 0; round < 60; round++) {
     const text = `${JSON.stringify({ a: texts.value(), b: [-1.5, null] }, null, round % 3)}\n`
-    const outline = jsonOutline(text, parseJson(text))
+    const outline = parseJsonNodes(text, parseJson(text))
     deepStrictEqual({ text, outline, comments: [] }, { text, ...readUncommonYaml(text) })
   }
 })
@@ -40,8 +40,8 @@ test('a List that is read item by item gives what it gives as a whole', () => {
   const texts = new YamlTexts(3)
   const item = () => ({ apiVersion: 'v1', kind: 'Pod', spec: texts.value(1) })
   const read = (text: string) => {
-    const { objects, faults } = readObjects('f', text)
-    return faults.length > 0
+    const { objects, errors } = readObjects('f', text)
+    return errors.length > 0
       ? undefined
       : objects.map((each) => [each.object, each.locate?.('spec')])
   }

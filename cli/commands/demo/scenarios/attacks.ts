@@ -161,7 +161,7 @@ export const ATTACKS: readonly Scenario[] = [
     async run(stage) {
       const image = await stage.image('tampered', 'release')
       const manifest = new RegExp(`manifests/${image.digest}$`)
-      const heal = stage.registry.faults.add({ kind: 'wrong-bytes' }, { on: manifest })
+      const heal = stage.registry.errors.add({ kind: 'wrong-bytes' }, { on: manifest })
       const object = pod({ name: 'tampered', image: pinnedReference(image) })
       const admission = await stage.create(object, { cold: true })
       heal()

@@ -12,7 +12,7 @@ export const OUTAGES: readonly Scenario[] = [
     title: 'While the registry is down, nothing unproven gets in',
     async run(stage) {
       const image = await stage.image('registry-down', 'release')
-      const heal = stage.registry.faults.add({ kind: 'down' })
+      const heal = stage.registry.errors.add({ kind: 'down' })
       const object = pod({ name: 'registry-down', image: pinnedReference(image) })
       const admission = await stage.create(object, { cold: true, preloaded: true })
       heal()
@@ -49,7 +49,7 @@ export const OUTAGES: readonly Scenario[] = [
     title: 'A registry that stalls is not waited for longer than the API server waits',
     async run(stage) {
       const image = await stage.image('deadline', 'release')
-      const heal = stage.registry.faults.add({ kind: 'stall' })
+      const heal = stage.registry.errors.add({ kind: 'stall' })
       const object = pod({ name: 'deadline', image: pinnedReference(image) })
       const admission = await stage.create(object, {
         cold: true,

@@ -79,8 +79,8 @@ function cosign(entry: KyvernoAttestor, context: EntryContext, origin: Origin) {
     return unmet(origin, 'an attestation has no annotations, in Kyverno either: remove them')
   }
   const isBundle = verification.type === 'SigstoreBundle'
-  const bundleFault = isBundle && whyNoBundle(entry, verification)
-  if (bundleFault) return unmet(origin, bundleFault)
+  const bundleError = isBundle && whyNoBundle(entry, verification)
+  if (bundleError) return unmet(origin, bundleError)
   const repository = entry.repository || verification.repository
   if (isBundle && repository) {
     origin.tell('note', 'repository is left out: Kyverno looks for bundles beside the image')

@@ -80,8 +80,8 @@ export function authorityDemand(
   if (keyless?.trustRootRef || ctlog?.trustRootRef || authority.rfc3161timestamp?.trustRootRef) {
     return unmet(at, 'a TrustRoot is not read: write the attestor with trustedRoot or tuf.mirror')
   }
-  const bundleFault = authority.signatureFormat === 'bundle' && whyNoBundle(authority)
-  if (bundleFault) return unmet(at, bundleFault)
+  const bundleError = authority.signatureFormat === 'bundle' && whyNoBundle(authority)
+  if (bundleError) return unmet(at, bundleError)
   const own = [keyless?.url, ctlog?.url].find((url) => !isPublicSigstore(url))
   if (own !== undefined) return unmet(at, privateSigstore(own))
   if (more.length > 0) return unmet(at.at('source'), 'an attestor has one source: keep one')

@@ -2,7 +2,7 @@ import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
 import { OUTCOMES, type OutcomeCounts, type Rows, totalOf } from './counts.ts'
 import { card, figure, LABELS, percentOf, shown, table, timeText } from './parts.ts'
-import type { FaultedWorkload, Tally } from './tally.ts'
+import type { FailingWorkload, Tally } from './tally.ts'
 
 /** Policies above the table of workloads. */
 const SOME = 12
@@ -64,7 +64,7 @@ export function auditView({ audited, wouldDeny, wouldDenyBy }: Tally): Markup {
   )
 }
 
-function workloadTable(workloads: Rows<FaultedWorkload>, tone: 'denied' | 'warned'): Markup {
+function workloadTable(workloads: Rows<FailingWorkload>, tone: 'denied' | 'warned'): Markup {
   return table({
     columns: ['Workload', 'Reviews', 'Last seen'],
     rows: [...workloads.named.values()].sort((a, b) => b.reviews - a.reviews || b.time - a.time),
@@ -74,7 +74,7 @@ function workloadTable(workloads: Rows<FaultedWorkload>, tone: 'denied' | 'warne
   })
 }
 
-function workloadCell({ workload, last, message, images, imageCount }: FaultedWorkload): Markup {
+function workloadCell({ workload, last, message, images, imageCount }: FailingWorkload): Markup {
   const { policy = '', status, operation, action, mode } = last
   const by = mode === 'audit' ? 'audit mode' : action === 'warn' ? 'Warn' : 'Audit'
   const imageLines = images.map(

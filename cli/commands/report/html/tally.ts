@@ -4,7 +4,7 @@ import { MAX_TALLIED_NAMES, REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
 import { type FoldOptions, isWanted, resourceName } from '../fold.ts'
 import { reasonsAbout } from '../reasons.ts'
-import { imagesAtFault } from './blame.ts'
+import { failingImages } from './blame.ts'
 import {
   noCounts,
   type OutcomeCounts,
@@ -18,8 +18,8 @@ import { shown } from './parts.ts'
 import { RegistryTimes } from './registries.ts'
 import { Timeline } from './timeline.ts'
 
-/** A workload that a policy found fault with. */
-export interface FaultedWorkload {
+/** A workload that a policy found error with. */
+export interface FailingWorkload {
   workload: string
   reviews: number
   /** Epoch milliseconds of `last`. */
@@ -54,8 +54,8 @@ export class Tally {
   readonly policies = new Rows<OutcomeCounts>()
   readonly clusters = new Rows<OutcomeCounts>()
   readonly images = new Rows<OutcomeCounts>()
-  readonly denied = new Rows<FaultedWorkload>()
-  readonly audited = new Rows<FaultedWorkload>()
+  readonly denied = new Rows<FailingWorkload>()
+  readonly audited = new Rows<FailingWorkload>()
   /** Admitted reviews that `Deny` would have refused, in all and by policy. */
   wouldDeny = 0
   readonly wouldDenyBy = new Rows<{ reviews: number }>()
@@ -89,14 +89,14 @@ export class Tally {
     this.#worsen(review, outcome)
     const policy = this.policies.at(event.policy ?? NO_POLICY, noCounts)
     if (policy) policy[outcome]++
-    const atFault = outcome === 'admitted' ? [] : imagesAtFault(event)
+    const failing = outcome === 'admitted' ? [] : failingImages(event)
     for (const each of event.images) {
-      this.#countImage(each.image, atFault.includes(each) ? outcome : 'admitted', review)
+      this.#countImage(each.image, failing.includes(each) ? outcome : 'admitted', review)
     }
-    if (outcome === 'denied' || outcome === 'undecided') countWorkload(this.denied, event, atFault)
+    if (outcome === 'denied' || outcome === 'undecided') countWorkload(this.denied, event, failing)
     if (isAudited(event)) {
       this.#audit(event, review)
-      countWorkload(this.audited, event, atFault)
+      countWorkload(this.audited, event, failing)
     }
   }
 
@@ -166,9 +166,9 @@ export class Tally {
 }
 
 function countWorkload(
-  rows: Rows<FaultedWorkload>,
+  rows: Rows<FailingWorkload>,
   event: PolicyEvent,
-  atFault: readonly EventImage[],
+  failing: readonly EventImage[],
 ): void {
   const { cluster, resource, policy = NO_POLICY, status, operation, action, mode } = event
   // The Pods of one controller are one workload.
@@ -178,11 +178,11 @@ function countWorkload(
     time: Date.parse(event.time),
     last: { policy, status, operation, action, mode },
     message: shown(withoutDigests(event.message ?? '')),
-    images: atFault.slice(0, FEW).map(({ image }) => ({
+    images: failing.slice(0, FEW).map(({ image }) => ({
       image: shortImage(image),
       reasons: reasonsAbout(event, image).slice(0, FEW).map(shown),
     })),
-    imageCount: atFault.length,
+    imageCount: failing.length,
   }
   const row = rows.at(`${policy} ${workload}`, () => ({ workload, reviews: 0, ...latest }))
   if (row === undefined) return

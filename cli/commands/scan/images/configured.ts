@@ -6,7 +6,7 @@ import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
-import type { InputFault, InputObject } from '#shared/apiserver/source.ts'
+import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import { imageJudge } from '#shared/scan/images/judge.ts'
 import { bareConfig, granting } from '../../simulate/own/settings.ts'
@@ -44,7 +44,7 @@ export async function configuredImages(io: Io, options: ScanImageOptions): Promi
       })
       return {
         ...judge,
-        faults: [...judge.faults, ...absentPolicies(cluster, documents, namespace)],
+        errors: [...judge.errors, ...absentPolicies(cluster, documents, namespace)],
       }
     },
     policies: project?.files ?? [],
@@ -67,7 +67,7 @@ function absentPolicies(
   { name, policies = [] }: ClusterConfig,
   documents: readonly InputObject[],
   namespace: string,
-): InputFault[] {
+): InputError[] {
   const keys = new Set(
     documents.filter((each) => !isException(each)).map((each) => imagePolicyKey(each, namespace)),
   )

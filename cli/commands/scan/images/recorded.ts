@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { layoutFetch } from '../../test/layouts.ts'

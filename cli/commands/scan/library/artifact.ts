@@ -1,5 +1,5 @@
 import { readDockerLogins } from '#cli/common/docker-config.ts'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'

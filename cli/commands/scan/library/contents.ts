@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
 import { MIB } from '#shared/limits/units.ts'

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { unpackTar } from 'modern-tar'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import type { ScanFile } from '#shared/scan/input.ts'

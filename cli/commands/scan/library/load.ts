@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { AdmissionError } from '#shared/errors.ts'

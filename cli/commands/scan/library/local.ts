@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { boundedBytes, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isDigest, sha256Digest } from '#shared/bytes.ts'

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import { refuseInterrupted } from '#cli/common/faults.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'

@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/scan/reports/formats.ts'
 import type { ScanFlags } from '../options.ts'
 

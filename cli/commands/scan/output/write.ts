@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { badInput, refuseInterrupted } from '#cli/common/faults.ts'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { writeWhole } from '#cli/files/write.ts'

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import ignore, { type Ignore } from 'ignore'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { diskPath, statIfThere, withSlashes } from './paths.ts'

@@ -108,7 +108,7 @@ export class SourceGatherer {
     const isTold = this.omissions.isUnreadable(root.name) || (hasExcluded && role === 'files')
     if (files.length === 0 && !isTold) {
       const lack = root.type === 'glob' ? 'matches no file' : 'has no .yaml, .yml or .json file'
-      this.omissions.fault(`${root.typed} ${lack}${hasExcluded ? ' that is not excluded' : ''}`)
+      this.omissions.addError(`${root.typed} ${lack}${hasExcluded ? ' that is not excluded' : ''}`)
     }
     return files
   }
@@ -129,7 +129,7 @@ export class SourceGatherer {
     const chart = chartOf(absolute) ?? chartOf(real)
     if (chart === undefined) return false
     const { name } = diskPath(chart)
-    this.omissions.fault(
+    this.omissions.addError(
       `${name} is a Helm chart, whose templates are no manifests yet: run "helm template ${name} | countersign scan -", or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
     )
     return true
@@ -151,7 +151,7 @@ export class SourceGatherer {
   /** A helm or kubectl that failed prints nothing, and nothing must not pass. */
   #isEmpty({ name }: DiskPath, text: string): boolean {
     const isEmpty = !/\S/.test(text)
-    if (isEmpty) this.omissions.fault(`${name} is empty`)
+    if (isEmpty) this.omissions.addError(`${name} is empty`)
     return isEmpty
   }
 }

@@ -1,5 +1,5 @@
 import { fileReason } from '#cli/files/file-reason.ts'
-import type { InputFault } from '#shared/apiserver/source.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
 import { MAX_NAMED_PATHS } from '#shared/limits/scan-command.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
 
@@ -13,7 +13,7 @@ type Reason =
 
 /** Everything that was met and is not scanned. */
 export class PassedOver {
-  readonly #faults = new Set<string>()
+  readonly #errors = new Set<string>()
   readonly #unreadable = new Set<string>()
   readonly #passed = new Map<Reason, Set<string>>()
 
@@ -22,8 +22,8 @@ export class PassedOver {
     this.#passed.set(reason, (this.#passed.get(reason) ?? new Set<string>()).add(name))
   }
 
-  fault(message: string): void {
-    this.#faults.add(message)
+  addError(message: string): void {
+    this.#errors.add(message)
   }
 
   isUnreadable(name: string): boolean {
@@ -32,11 +32,11 @@ export class PassedOver {
 
   unreadable(name: string, thrown: unknown): void {
     this.#unreadable.add(name)
-    this.fault(`cannot read ${name}: ${fileReason(thrown)}`)
+    this.addError(`cannot read ${name}: ${fileReason(thrown)}`)
   }
 
-  faults(): InputFault[] {
-    return [...this.#faults].map((message) => ({ message }))
+  errors(): InputError[] {
+    return [...this.#errors].map((message) => ({ message }))
   }
 
   /** One notice, or none. */

@@ -7,7 +7,7 @@ import { MIB } from '#shared/limits/units.ts'
 import type { PassedOver } from './omissions.ts'
 import type { DiskPath } from './paths.ts'
 
-/** Reads texts within one bound for all of them. What cannot be read is a fault, and undefined. */
+/** Reads texts within one bound for all of them. What cannot be read is an error, and undefined. */
 export class SourceReader {
   readonly #io: Io
   readonly #omissions: PassedOver

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { createServer, type Server } from 'node:http'
 import * as oauth from 'oauth4webapi'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -10,7 +10,7 @@ import { networkCodeOf } from '#shared/registry/fetch.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
-import { serviceFault } from './call.ts'
+import { serviceError } from './call.ts'
 import { serviceUrl } from './instance.ts'
 
 const SERVICE = 'the OIDC issuer'
@@ -41,7 +41,7 @@ export async function logInWithBrowser(
   try {
     return await logIn(io, new URL(issuer), { server, redirect }, options)
   } catch (thrown) {
-    throw thrown instanceof AdmissionError ? thrown : serviceFault(SERVICE, issuer, why(thrown))
+    throw thrown instanceof AdmissionError ? thrown : serviceError(SERVICE, issuer, why(thrown))
   } finally {
     await closeServer(server)
   }

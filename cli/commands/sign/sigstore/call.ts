@@ -46,14 +46,14 @@ export async function callService(call: ServiceCall): Promise<Bytes> {
     { url, headers, authorization, maxBytes: MAX_SERVICE_BYTES },
     { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
   ).catch((cause: Error) => {
-    throw serviceFault(service, call.url, cause.message.replace(/^GET \S+: /, ''))
+    throw serviceError(service, call.url, cause.message.replace(/^GET \S+: /, ''))
   })
   if (response.status < 300) return response.body
-  throw serviceFault(service, call.url, `answered ${response.status}${messageIn(response.body)}`)
+  throw serviceError(service, call.url, `answered ${response.status}${messageIn(response.body)}`)
 }
 
 /** An error that names the service and its host. */
-export function serviceFault(service: string, url: string, reason: string): AdmissionError {
+export function serviceError(service: string, url: string, reason: string): AdmissionError {
   const said = reason.slice(0, MESSAGE_CHARS)
   return new AdmissionError('HTTP_UNAVAILABLE', `${service} at ${new URL(url).host}: ${said}`)
 }

@@ -1,11 +1,11 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
-import { callService, serviceFault } from './call.ts'
+import { callService, serviceError } from './call.ts'
 import { serviceUrl } from './instance.ts'
 
 /** Gets an OIDC identity token for Fulcio. A long run asks again, since tokens last minutes. */
@@ -69,10 +69,10 @@ async function tokenOfActions(address: string, bearer: string, signal: AbortSign
   })
   const token = dig(jsonIn(answer), 'value')
   if (typeof token === 'string') return token
-  throw serviceFault(service, address, 'answered without a token')
+  throw serviceError(service, address, 'answered without a token')
 }
 
-/** Names the faults that Fulcio would only call "invalid". The token is not verified here. */
+/** Names the errors that Fulcio would only call "invalid". The token is not verified here. */
 function checked(token: string): string {
   const [, payload] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token) ?? []
   const claims = jsonIn(Buffer.from(payload ?? '', 'base64url'))

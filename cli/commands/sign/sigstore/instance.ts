@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { checkMirror, isMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { fetchTargets } from '#cli/config/trust/refresh.ts'

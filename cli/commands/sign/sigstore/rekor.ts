@@ -1,12 +1,12 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { TransparencyLogEntry } from '@sigstore/protobuf-specs'
 import { RekorWitness, type SignatureBundle, type Witness } from '@sigstore/sign'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { toBytes } from '#cli/signing/formats.ts'
 import { fromUtf8, toBase64 } from '#shared/bytes.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import type { SigningKey } from '../key.ts'
-import { callService, FETCH_OPTIONS, libraryReason, serviceFault } from './call.ts'
+import { callService, FETCH_OPTIONS, libraryReason, serviceError } from './call.ts'
 import type { RekorService } from './signing-config.ts'
 
 /** The keys that Rekor v2 takes, by their name and hash, as Sigstore's `PublicKeyDetails` call them. */
@@ -63,11 +63,11 @@ function firstVersion(url: string): Witness {
       const material = await rekor.testify(content, signer).catch((thrown: unknown) => {
         const reason = libraryReason(thrown)
         const hint = reason.startsWith('answered 404') ? '; Rekor v2 needs --rekor-version 2' : ''
-        throw serviceFault('Rekor', url, `${reason}${hint}`)
+        throw serviceError('Rekor', url, `${reason}${hint}`)
       })
       const [entry] = material.tlogEntries
       if (entry?.inclusionPromise && entry.inclusionProof) return material
-      throw serviceFault('Rekor', url, 'answered without an inclusion promise and proof')
+      throw serviceError('Rekor', url, 'answered without an inclusion promise and proof')
     },
   }
 }
@@ -89,5 +89,5 @@ function entryIn(answer: Uint8Array, url: string) {
   } catch {
     // Reported below.
   }
-  throw serviceFault('Rekor', url, 'answered without a log entry and its inclusion proof')
+  throw serviceError('Rekor', url, 'answered without a log entry and its inclusion proof')
 }

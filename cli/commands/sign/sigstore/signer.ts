@@ -3,7 +3,7 @@ import { FulcioSigner, type Signer } from '@sigstore/sign'
 import { localSigner } from '#cli/signing/keys.ts'
 import { CERTIFICATE_SLACK_MS } from '#shared/limits/signing.ts'
 import { checkedKey, type SigningKey } from '../key.ts'
-import { FETCH_OPTIONS, libraryReason, serviceFault } from './call.ts'
+import { FETCH_OPTIONS, libraryReason, serviceError } from './call.ts'
 import type { IdentitySource } from './identity.ts'
 
 /** A key for one run, which is never stored. */
@@ -41,12 +41,12 @@ export function certifiedSigner(key: SigningKey, fulcio: string, source: Identit
     })
     // The library hands out a certificate only along with a signature.
     const { key: issued } = await signer.sign(Buffer.alloc(0)).catch((thrown: unknown) => {
-      throw serviceFault('Fulcio', fulcio, libraryReason(thrown).replaceAll(token, '…'))
+      throw serviceError('Fulcio', fulcio, libraryReason(thrown).replaceAll(token, '…'))
     })
     const certificate = issued.$case === 'x509Certificate' ? issued.certificate : ''
     const parsed = certificateIn(certificate)
     if (!parsed?.publicKey.equals(key.publicKey)) {
-      throw serviceFault('Fulcio', fulcio, 'answered without a certificate for our key')
+      throw serviceError('Fulcio', fulcio, 'answered without a certificate for our key')
     }
     return { certificate, until: Date.parse(parsed.validTo) - CERTIFICATE_SLACK_MS }
   }

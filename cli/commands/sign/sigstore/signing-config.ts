@@ -4,7 +4,7 @@ import {
   ServiceSelector,
   SigningConfig,
 } from '@sigstore/protobuf-specs'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 
 /** A transparency log and the version of its API. */
 export interface RekorService {

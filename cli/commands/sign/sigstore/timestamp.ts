@@ -5,7 +5,7 @@ import { type Bytes, equal } from '#shared/bytes.ts'
 import { TAG } from '#shared/signature/der.ts'
 import { DerReader, smallInteger } from '#shared/signature/x509/reader.ts'
 import { openTimestamp } from '#shared/signature/x509/timestamp.ts'
-import { callService, serviceFault } from './call.ts'
+import { callService, serviceError } from './call.ts'
 
 const SERVICE = 'the timestamp authority'
 const SHA256 = der.sequence(der.oid('2.16.840.1.101.3.4.2.1'), der.element(0x05))
@@ -31,7 +31,7 @@ export async function timestampOf(
     signal,
   })
   if (isAbout(response, digest)) return Buffer.from(response)
-  throw serviceFault(SERVICE, url, 'answered without a timestamp of what it was sent')
+  throw serviceError(SERVICE, url, 'answered without a timestamp of what it was sent')
 }
 
 /** Has the signature of a Sigstore bundle timestamped. */

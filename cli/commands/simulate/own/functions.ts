@@ -1,4 +1,4 @@
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isThere } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -7,7 +7,7 @@ import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import type { Answerer } from '#shared/apiserver/answerer.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -22,7 +22,7 @@ import { undecidedIfUnasked } from './offline.ts'
 import type { SimulatedProject } from './project.ts'
 
 interface OwnFunctions {
-  answer: Answerer
+  answer: WebhookClient
   lookups: ClusterLookups
   close(): void
 }
@@ -51,7 +51,7 @@ export async function startFunctions(
     : startBundles(bundles, deployment, ports))
   const by = bundles === undefined ? 'in process' : 'bundle'
   const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
-  const answer = answererOf(apps, base, by)
+  const answer = createWebhookClient(apps, base, by)
   return { answer: offline ? undecidedIfUnasked(answer) : answer, lookups, close: apps.close }
 }
 
@@ -98,7 +98,7 @@ async function composed(
   return { mutate: app, validate: app, close: () => undefined }
 }
 
-function answererOf(apps: PhaseApps, base: string, by: string): Answerer {
+function createWebhookClient(apps: PhaseApps, base: string, by: string): WebhookClient {
   return async ({ url, phase, review = {} }) => {
     const started = performance.now()
     const path = `${base}${ownRoute(url)?.rest}`

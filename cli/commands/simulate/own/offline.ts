@@ -1,12 +1,12 @@
-import type { Answerer } from '#shared/apiserver/answerer.ts'
 import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { parseLeniently } from '#shared/apiserver/webhooks/go-json.ts'
 
 /** What stands in for registries and key services under `--offline` fails with these words. */
 const UNASKED = /offline: (\S+ is not|no key service is) asked/
 
 /** Our functions deny what they cannot verify. If only `--offline` kept them from it, nobody knows. */
-export function undecidedIfUnasked(answer: Answerer): Answerer {
+export function undecidedIfUnasked(answer: WebhookClient): WebhookClient {
   return async (call) => {
     const reply = await answer(call)
     if (reply.type !== 'response' || !isDeniedUnasked(reply.body)) return reply

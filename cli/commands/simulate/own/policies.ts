@@ -1,4 +1,4 @@
-import { badInput, refuseFaults } from '#cli/common/faults.ts'
+import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { identityOf } from '#shared/apiserver/input/cluster.ts'
 import { compileImagePolicies } from '#shared/apiserver/input/image-policies.ts'
@@ -30,8 +30,8 @@ export async function compileTogether(
     .flatMap(({ file, text }) => readObjects(file, text).objects)
     .filter(isImagePolicy)
   const byIdentity = new Map([...own, ...given].map((each) => [identityOf(each.object), each]))
-  const { policies, faults } = await compileImagePolicies([...byIdentity.values()], options)
-  refuseFaults(faults)
+  const { policies, errors } = await compileImagePolicies([...byIdentity.values()], options)
+  throwIfErrors(errors)
   return policies
 }
 

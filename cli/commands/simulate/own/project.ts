@@ -1,5 +1,5 @@
 import { clusterNamed, loadDeployment } from '#cli/common/deployment.ts'
-import { badInput } from '#cli/common/faults.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { hashOf, isGeneratedToken } from '#cli/common/token.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFiles, type TellNote } from '#cli/config/policy-files.ts'
@@ -128,15 +128,15 @@ async function generated(
   const endpoints = endpointsOf(endpointOf(deployment.config, cluster))
   const target = targetOf({}, endpoints, `/v1/${cluster.name}/${LOCAL_TOKEN}`)
   const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
-  const { mutating, validating, faults } = await defaultWebhooks(deployment, cluster, {
+  const { mutating, validating, errors } = await defaultWebhooks(deployment, cluster, {
     target,
     ...(minor && { minor }),
   })
-  if (faults.length > 0) {
+  if (errors.length > 0) {
     throw new AdmissionError(
       'CONFIG_INVALID',
       'the API server would refuse the generated webhooks',
-      { faults },
+      { errors },
     )
   }
   return [mutating, validating].map((configuration) => ({

@@ -1,17 +1,17 @@
-import type { Answerer } from '#shared/apiserver/answerer.ts'
-import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import type { Catalog } from '#shared/apiserver/catalog.ts'
 import { readAnswers } from '#shared/apiserver/input/answers.ts'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
 import { simulate } from '#shared/apiserver/input/simulate.ts'
+import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { PlaygroundResult } from '../outcome.ts'
 import type { PaneName, PlaygroundState } from '../state.ts'
 import { invalidFields, undecodedFields, unusedAnswers } from './findings.ts'
-import { imageAnswerer } from './image-answerer.ts'
+import { createImageClient } from './image-client.ts'
 import { isImageCall, loadImagePolicies } from './image-policies.ts'
 import { readOptions } from './options.ts'
 
-const unscripted: Answerer = async () => ({
+const unscripted: WebhookClient = async () => ({
   by: 'nobody',
   type: 'unknown',
   reason: 'this page calls nothing; script its answer under Webhook answers',
@@ -26,22 +26,22 @@ export async function evaluateState(
   const [manifests, old, given] = [read('object'), read('old'), read('cluster')]
   const answers = readAnswers('answers', state.answers ?? '')
   const request = readOptions(state)
-  const unreadable = [manifests, old, request, given, answers].flatMap(({ faults }) => faults)
-  if (unreadable.length > 0) return { simulations: [], faults: unreadable, notes: [] }
+  const unreadable = [manifests, old, request, given, answers].flatMap(({ errors }) => errors)
+  if (unreadable.length > 0) return { simulations: [], errors: unreadable, notes: [] }
 
   const files = [{ name: 'cluster', text: state.cluster ?? '' }]
   const images = await loadImagePolicies(files, given.objects, request.options)
-  if (images.faults.length > 0) return { simulations: [], faults: images.faults, notes: [] }
+  if (images.errors.length > 0) return { simulations: [], errors: images.errors, notes: [] }
 
-  const scripted = scriptedAnswerer(answers.scripts, unscripted)
-  const ours = imageAnswerer(images.policies, now)
+  const scripted = createScriptedClient(answers.scripts, unscripted)
+  const ours = createImageClient(images.policies, now)
   // An answer for `*` must not switch the image policies off.
-  const answer: Answerer = (call) =>
+  const answer: WebhookClient = (call) =>
     isImageCall(call) && !Object.hasOwn(answers.scripts, call.webhook)
       ? ours.answer(call)
       : scripted(call)
   let catalog: Catalog | undefined
-  const { simulations, faults } = await simulate(
+  const { simulations, errors } = await simulate(
     {
       ...request.options,
       manifests: manifests.objects,
@@ -56,7 +56,7 @@ export async function evaluateState(
   )
   return {
     simulations,
-    faults,
+    errors,
     notes: [
       ...images.notes,
       ...ours.notes(),

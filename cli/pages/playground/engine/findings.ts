@@ -1,9 +1,9 @@
 import { type Catalog, DecodeError } from '#shared/apiserver/catalog.ts'
 import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
-import type { InputFault, InputObject, InputPlace } from '#shared/apiserver/source.ts'
+import type { InputError, InputObject, InputPlace } from '#shared/apiserver/source.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
-import type { KeyedFault } from '../outcome.ts'
+import type { KeyedError } from '../outcome.ts'
 
 // What does not keep the chain from running, but deserves an underline.
 
@@ -11,8 +11,8 @@ import type { KeyedFault } from '../outcome.ts'
 export function undecodedFields(
   objects: readonly InputObject[],
   catalog: Catalog | undefined,
-): KeyedFault[] {
-  return objects.flatMap(({ object, locate }): KeyedFault[] => {
+): KeyedError[] {
+  return objects.flatMap(({ object, locate }): KeyedError[] => {
     const served = catalog?.resourceOf(stringAt(object, 'apiVersion'), stringAt(object, 'kind'))
     try {
       const paths = served?.kind.decode(object).unknownFields.slice(0, MAX_SHOWN_ITEMS) ?? []
@@ -29,7 +29,7 @@ export function undecodedFields(
 }
 
 /** The fields that object validation refused. */
-export function invalidFields({ request, result }: Simulation): InputFault[] {
+export function invalidFields({ request, result }: Simulation): InputError[] {
   if (result.steps[result.refusedAt ?? -1]?.stage !== 'object-validation') return []
   const causes = objectsAt(result.status.details, 'causes').slice(0, MAX_SHOWN_ITEMS)
   return causes.map((cause) => {
@@ -42,7 +42,7 @@ export function invalidFields({ request, result }: Simulation): InputFault[] {
 export function unusedAnswers(
   places: ReadonlyMap<string, InputPlace>,
   objects: readonly InputObject[],
-): InputFault[] {
+): InputError[] {
   const webhooks = objects.flatMap(({ object }) => objectsAt(object, 'webhooks'))
   const names = new Set(['*', ...webhooks.map((webhook) => stringAt(webhook, 'name'))])
   return [...places]

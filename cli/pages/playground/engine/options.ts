@@ -2,7 +2,7 @@ import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
 import type { SimulationInput } from '#shared/apiserver/input/options.ts'
 import { userNamed } from '#shared/apiserver/input/user.ts'
 import { TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
-import type { InputFault } from '#shared/apiserver/source.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
 import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import { parseDuration } from '#shared/cel/library/time.ts'
 import { Duration } from '#shared/cel/values.ts'
@@ -41,7 +41,7 @@ export const OPTION_DEFAULTS: Record<RequestOptionName, string> = {
 /** How the manifests are to be submitted. */
 export function readOptions(state: PlaygroundState): {
   options: Omit<SimulationInput, 'manifests' | 'cluster'>
-  faults: InputFault[]
+  errors: InputError[]
 } {
   const reader = new FieldReader(state)
   const version = reader.choice('kubernetes', VERSIONS)
@@ -65,12 +65,12 @@ export function readOptions(state: PlaygroundState): {
     dryRun: reader.choice('dryRun', DRY_RUNS) !== undefined,
     minor: version === undefined ? undefined : Number(version.slice('1.'.length)),
   }
-  return { options, faults: reader.faults }
+  return { options, errors: reader.errors }
 }
 
-/** Each method returns undefined for a field that is empty or has a fault. */
+/** Each method returns undefined for a field that is empty or has an error. */
 class FieldReader {
-  readonly faults: InputFault[] = []
+  readonly errors: InputError[] = []
   readonly #state: PlaygroundState
 
   constructor(state: PlaygroundState) {
@@ -78,7 +78,7 @@ class FieldReader {
   }
 
   refuse(file: PlaygroundField, message: string): undefined {
-    this.faults.push({ message, place: { file, line: 1, column: 1 } })
+    this.errors.push({ message, place: { file, line: 1, column: 1 } })
   }
 
   choice<Choice extends string>(
@@ -102,8 +102,8 @@ class FieldReader {
   }
 
   document(name: PlaygroundField): JsonValue | undefined {
-    const { documents, faults } = readInputDocuments(name, this.#state[name] ?? '')
-    this.faults.push(...faults)
+    const { documents, errors } = readInputDocuments(name, this.#state[name] ?? '')
+    this.errors.push(...errors)
     return documents.length > 1 ? this.refuse(name, 'expected one document') : documents[0]?.value
   }
 

@@ -35,7 +35,7 @@ export class PlaygroundInputs {
     for (const { name, control } of this.#fields) control.write(state[name] ?? '')
   }
 
-  /** Underlines findings. A tab shows whether there is input behind it, and whether that has faults. */
+  /** Underlines findings. A tab shows whether there is input behind it, and whether that has errors. */
   mark(findings: readonly PlaygroundFinding[]): void {
     for (const { tab } of this.#fields) tab.classList.remove('filled', 'failed')
     for (const { name, control, tab } of this.#fields) {
@@ -60,7 +60,7 @@ function formField(element: HTMLElement, onChange: () => void): FieldControl {
     read: () => field.value.trim(),
     write(text) {
       field.value = text
-      // A choice from a link that this page does not offer has to become a fault, not the default.
+      // A choice from a link that this page does not offer has to become an error, not the default.
       if (field instanceof HTMLSelectElement && field.value !== text)
         field.add(new Option(text, text, false, true))
     },

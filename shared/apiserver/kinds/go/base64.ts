@@ -9,13 +9,13 @@ export function canonicalBytes(value: JsonValue): string | undefined {
   if (Array.isArray(value) && value.every(isByte)) return toBase64(Uint8Array.from(value, Number))
   if (typeof value !== 'string') return undefined
   const text = value.replace(/[\r\n]/g, '')
-  const offset = faultOffset(text, value)
+  const offset = errorOffset(text, value)
   if (offset !== undefined) throw new DecodeError(`illegal base64 data at input byte ${offset}`)
   return text.slice(0, -4) + btoa(atob(text.slice(-4)))
 }
 
 /** `text` is `written` without its line breaks. */
-function faultOffset(text: string, written: string): number | undefined {
+function errorOffset(text: string, written: string): number | undefined {
   const end = text.search(/[^A-Za-z0-9+/]|$/)
   const leftOver = end % 4
   if (end === text.length) return leftOver === 0 ? undefined : written.length - leftOver

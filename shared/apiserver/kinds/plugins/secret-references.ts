@@ -21,7 +21,7 @@ export function unlistedSecret(pod: JsonObject, account: JsonObject): string | u
 }
 
 /** A kubelet's static Pod may use no credentials of the cluster. */
-export function mirrorPodFault(pod: JsonObject): string | undefined {
+export function mirrorPodError(pod: JsonObject): string | undefined {
   if (stringAt(pod, 'spec', 'serviceAccountName'))
     return 'a mirror pod may not reference service accounts'
   const volumes = objectsAt(pod, 'spec', 'volumes')

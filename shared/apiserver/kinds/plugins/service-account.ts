@@ -9,7 +9,7 @@ import { fieldAt, listAt, nameOf, objectsAt, stringAt } from '../../fields.ts'
 import { generatedName } from '../../generated.ts'
 import { plainError } from '../../status.ts'
 import { annotationOf, containersOf, withSpec, written } from './requests.ts'
-import { mirrorPodFault, unlistedSecret } from './secret-references.ts'
+import { mirrorPodError, unlistedSecret } from './secret-references.ts'
 
 const SERVICE_ACCOUNTS = { group: '', resource: 'serviceaccounts' }
 const VOLUME_PREFIX = 'kube-api-access-'
@@ -53,10 +53,10 @@ function isMirror(pod: JsonObject): boolean {
 
 function check(pod: JsonObject, request: RequestAttributes, context: ChainContext): void {
   const name = stringAt(pod, 'spec', 'serviceAccountName')
-  const fault = isMirror(pod)
-    ? mirrorPodFault(pod)
+  const error = isMirror(pod)
+    ? mirrorPodError(pod)
     : unlistedSecret(pod, accountNamed(name, request, context))
-  if (fault) throw forbiddenRequest(request, fault)
+  if (error) throw forbiddenRequest(request, error)
 }
 
 function checkDebuggers(pod: JsonObject, request: RequestAttributes, context: ChainContext): void {

@@ -34,12 +34,12 @@ import {
 import { instantiate, mostGeneral, Substitution, TypeLimit } from './infer.ts'
 
 /** A type error at a UTF-16 offset. */
-export interface CheckFault {
+export interface CheckError {
   offset: number
   message: string
 }
 
-/** If there are faults, the tree and its types must not be used. */
+/** If there are errors, the tree and its types must not be used. */
 export interface CheckResult {
   /** The same tree, names resolved and overloads attached. */
   ast: Node
@@ -47,7 +47,7 @@ export interface CheckResult {
   type: Type
   /** The type of a node of the tree. */
   typeOf(node: Node): Type
-  faults: readonly CheckFault[]
+  errors: readonly CheckError[]
 }
 
 /**
@@ -59,11 +59,11 @@ export function check(ast: Node, places: Places, environment: Environment): Chec
   const typeOf = (node: Node) => checker.finalType(node)
   try {
     const checked = checker.check(ast)
-    return { ast: checked, type: typeOf(checked), typeOf, faults: checker.faults }
+    return { ast: checked, type: typeOf(checked), typeOf, errors: checker.errors }
   } catch (thrown) {
     if (!(thrown instanceof TypeLimit)) throw thrown
-    const faults = [{ offset: places.of(checker.reached ?? ast), message: thrown.message }]
-    return { ast, type: ERROR, typeOf, faults }
+    const errors = [{ offset: places.of(checker.reached ?? ast), message: thrown.message }]
+    return { ast, type: ERROR, typeOf, errors }
   }
 }
 
@@ -71,7 +71,7 @@ export function check(ast: Node, places: Places, environment: Environment): Chec
 type Scope = Map<string, Type>
 
 class Checker {
-  readonly faults: CheckFault[] = []
+  readonly errors: CheckError[] = []
   /** The node entered last, where a `TypeLimit` is reported. */
   reached: Node | undefined
   readonly #places: Places
@@ -123,18 +123,18 @@ class Checker {
     return this.#types[node.id] ?? ERROR
   }
 
-  #fault(node: Node, message: string): void {
-    this.faults.push({ offset: this.#places.of(node), message })
+  #addError(node: Node, message: string): void {
+    this.errors.push({ offset: this.#places.of(node), message })
   }
 
   #undeclared(node: Node, name: string): void {
     const { container } = this.#environment
-    this.#fault(node, `undeclared reference to '${name}' (in container '${container}')`)
+    this.#addError(node, `undeclared reference to '${name}' (in container '${container}')`)
   }
 
   #mismatch(node: Node, expected: Type, found: Type): void {
     const types = `expected type '${printType(expected)}' but found '${printType(found)}'`
-    this.#fault(node, types)
+    this.#addError(node, types)
   }
 
   // --- names
@@ -200,7 +200,7 @@ class Checker {
   #optionalSelect(node: CallNode): Node {
     const [operand, field] = node.args
     if (operand === undefined || field?.k !== 'const' || !('string' in field.value)) {
-      this.#fault(node, 'unsupported optional field selection')
+      this.#addError(node, 'unsupported optional field selection')
       return this.#typed(node, ERROR)
     }
     const checked = this.check(operand)
@@ -222,7 +222,7 @@ class Checker {
       case 'map':
         return target.params[1] ?? DYN
       case 'struct':
-        return this.#declaredField(target.name, field, (message) => this.#fault(node, message))
+        return this.#declaredField(target.name, field, (message) => this.#addError(node, message))
       case 'param':
         this.#substitution.assignable(DYN, target)
         return DYN
@@ -231,7 +231,7 @@ class Checker {
       case 'error':
         return DYN
       default:
-        this.#fault(node, `type '${printType(target)}' does not support field selection`)
+        this.#addError(node, `type '${printType(target)}' does not support field selection`)
         return DYN
     }
   }
@@ -297,7 +297,7 @@ class Checker {
     if (type === undefined) {
       const closed = argTypes.map((arg) => this.#substitution.apply(arg, true))
       const applied = signatureText(closed, node.target !== undefined)
-      this.#fault(node, `found no matching overload for '${fn.name}' applied to '${applied}'`)
+      this.#addError(node, `found no matching overload for '${fn.name}' applied to '${applied}'`)
       return this.#typed(node, ERROR)
     }
     node.overloads = overloads
@@ -396,19 +396,19 @@ class Checker {
   #messageType(node: Node, declared: Type): Type {
     if (declared.kind === 'error') return ERROR
     if (declared.kind !== 'type') {
-      this.#fault(node, `'${printType(declared)}' is not a type`)
+      this.#addError(node, `'${printType(declared)}' is not a type`)
       return ERROR
     }
     const target = declared.params[0] ?? ERROR
     if (target.kind === 'struct') return target
-    this.#fault(node, `'${printType(target)}' is not a message type`)
+    this.#addError(node, `'${printType(target)}' is not a message type`)
     return ERROR
   }
 
   #structField(message: Type, field: StructNode['fields'][number]): void {
     field.value = this.check(field.value)
     const fault = (text: string) =>
-      this.faults.push({ offset: this.#places.ofField(field), message: text })
+      this.errors.push({ offset: this.#places.ofField(field), message: text })
     const expected =
       message.kind === 'struct' ? this.#declaredField(message.name, field.name, fault) : ERROR
     const type = this.#entryType(field.value, field.optional ?? false)
@@ -457,7 +457,7 @@ class Checker {
         this.#substitution.assignable(DYN, range)
         return [DYN, DYN]
       default:
-        this.#fault(
+        this.#addError(
           node.range,
           `expression of type '${printType(range)}' cannot be range of a comprehension (must be list, map, or dynamic)`,
         )

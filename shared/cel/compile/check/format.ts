@@ -3,7 +3,7 @@ import { childrenOf } from '../../tree.ts'
 import type { Type, TypeKind } from '../type.ts'
 
 /** An error in a `format` call and the node to report it at. */
-export interface FormatFault {
+export interface FormatError {
   node: Node
   message: string
 }
@@ -61,11 +61,11 @@ const MIXED_CLAUSES: Clauses = {
  * Validates `"…".format([…])` when both are literals. Finds an unknown clause, an argument of the
  * wrong type, and too few or too many arguments.
  */
-export function formatFault(
+export function formatError(
   call: CallNode,
   typeOf: (node: Node) => Type,
   mixed: boolean,
-): FormatFault | undefined {
+): FormatError | undefined {
   const [list] = call.args
   const { target } = call
   if (target?.k !== 'const' || !('string' in target.value) || list?.k !== 'list') return undefined
@@ -73,22 +73,22 @@ export function formatFault(
   let used = 0
   for (const match of target.value.string.matchAll(/%(?:%|(\.\d*)?(.?))/gsu)) {
     if (match[0] === '%%') continue
-    const fault = clauseFault(call, list.elements, used++, match, clauses, typeOf)
-    if (fault !== undefined) return fault
+    const error = clauseError(call, list.elements, used++, match, clauses, typeOf)
+    if (error !== undefined) return error
   }
   if (used >= list.elements.length) return undefined
   const counts = `(expected ${used}, got ${list.elements.length})`
   return { node: call, message: `too many arguments supplied to string.format ${counts}` }
 }
 
-function clauseFault(
+function clauseError(
   call: CallNode,
   args: readonly Node[],
   index: number,
   [, precision, letter = '']: RegExpMatchArray,
   clauses: Clauses,
   typeOf: (node: Node) => Type,
-): FormatFault | undefined {
+): FormatError | undefined {
   const syntaxError = clauseSyntaxError(precision, letter)
   if (syntaxError !== undefined) return { node: call, message: syntaxError }
   const arg = args[index]

@@ -6,25 +6,25 @@ import { type Places, walk } from '../../tree.ts'
 import { CelError, type CelResult } from '../../values.ts'
 import type { Environment } from '../environment.ts'
 import { printType, sameType, type Type, unwrapOptional } from '../type.ts'
-import type { CheckFault, CheckResult } from './check.ts'
-import { formatFault } from './format.ts'
+import type { CheckError, CheckResult } from './check.ts'
+import { formatError } from './format.ts'
 
 /** Runs the environment's AST validators on a checked tree and returns every violation. */
 export function validate(
   checked: CheckResult,
   places: Places,
   environment: Environment,
-): readonly CheckFault[] {
-  const faults: CheckFault[] = []
+): readonly CheckError[] {
+  const errors: CheckError[] = []
   const rules = rulesOf(environment, checked, (node, message) => {
-    faults.push({ offset: places.of(node), message })
+    errors.push({ offset: places.of(node), message })
   })
   if (rules.length > 0) {
     walk(checked.ast, (node, ancestors) => {
       for (const rule of rules) rule(node, ancestors)
     })
   }
-  return faults
+  return errors
 }
 
 type Report = (node: Node, message: string) => void
@@ -145,8 +145,8 @@ function addressArguments(report: Report): Rule {
 function formatCalls(checked: CheckResult, report: Report, mixed: boolean): Rule {
   return (node) => {
     if (!isFormatCall(node)) return
-    const fault = formatFault(node, checked.typeOf, mixed)
-    if (fault !== undefined) report(fault.node, fault.message)
+    const error = formatError(node, checked.typeOf, mixed)
+    if (error !== undefined) report(error.node, error.message)
   }
 }
 

@@ -4,7 +4,7 @@ import { issueAt, MAX_REPORTED_ISSUES } from '../issues.ts'
 import { type Token, type TokenKind, tokenize } from './lexer.ts'
 
 /** A syntax error that the enclosing list, map or call recovers from. */
-export class SyntaxFault extends Error {}
+export class SyntaxDiagnostic extends Error {}
 
 /** Ends the whole parse. */
 export class Abort extends Error {}
@@ -106,8 +106,8 @@ export class Cursor {
 
   /** Reports the next token, as extraneous if one of `kinds` follows it, and throws SyntaxFault. */
   unexpected(expected: string, kinds: readonly TokenKind[] = []): never {
-    const fault = kinds.includes(this.kindAt(1)) ? 'extraneous' : 'mismatched'
-    this.#fail(`${fault} input '${this.#found}' expecting ${expected}`)
+    const error = kinds.includes(this.kindAt(1)) ? 'extraneous' : 'mismatched'
+    this.#fail(`${error} input '${this.#found}' expecting ${expected}`)
   }
 
   /** Reports that no rule starts with `first` and the next token, and throws SyntaxFault. */
@@ -122,7 +122,7 @@ export class Cursor {
 
   #fail(message: string): never {
     this.report(this.peek.start, `Syntax error: ${message}`)
-    throw new SyntaxFault()
+    throw new SyntaxDiagnostic()
   }
 
   /** Enters a rule; throws Abort when that is one level too many. */
@@ -149,7 +149,7 @@ export class Cursor {
     try {
       return read()
     } catch (thrown) {
-      if (!(thrown instanceof SyntaxFault) || !this.#skipItem()) throw thrown
+      if (!(thrown instanceof SyntaxDiagnostic) || !this.#skipItem()) throw thrown
       Object.assign(this.#depths, depths)
       return undefined
     }

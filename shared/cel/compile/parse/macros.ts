@@ -9,7 +9,7 @@ export const ACCUMULATOR = '@result'
 export const UNUSED = '#unused'
 
 /** Thrown by an expander when a call matches the macro but has invalid arguments. */
-export class MacroFault extends Error {
+export class MacroError extends Error {
   readonly node: Node
   constructor(node: Node, message: string) {
     super(message)
@@ -106,7 +106,7 @@ export const MATH_MACROS: readonly Macro[] = [
 
 function has(build: Builder, arg: Node): Node {
   if (arg.k === 'select') return build.presence(arg)
-  throw new MacroFault(arg, 'invalid argument to has() macro')
+  throw new MacroError(arg, 'invalid argument to has() macro')
 }
 
 type Vars = readonly [string, string?]
@@ -187,10 +187,10 @@ function filtered(build: Builder, filter: Node | undefined, step: Node): Node {
 function optionalMap(build: Builder, args: Node[], target: Node, name: string): Node {
   const [variable, transform] = [nth(args, 0), nth(args, 1)]
   if (variable.k !== 'ident') {
-    throw new MacroFault(variable, `${name}() variable name must be a simple identifier`)
+    throw new MacroError(variable, `${name}() variable name must be a simple identifier`)
   }
   if (countNodes(target, CEL_MAX_NODES) > CEL_MAX_NODES) {
-    throw new MacroFault(target, `expression count exceeds limit of ${CEL_MAX_NODES}`)
+    throw new MacroError(target, `expression count exceeds limit of ${CEL_MAX_NODES}`)
   }
   const value = build.member('value', build.copy(target))
   const mapped = bound(build, variable.name, value, transform)
@@ -219,7 +219,7 @@ function bind(build: Builder, args: Node[], target: Node): Node | undefined {
   if (!isNamespace(target, 'cel')) return undefined
   const variable = nth(args, 0)
   if (variable.k !== 'ident') {
-    throw new MacroFault(variable, 'cel.bind() variable names must be simple identifiers')
+    throw new MacroError(variable, 'cel.bind() variable names must be simple identifiers')
   }
   return bound(build, variable.name, nth(args, 1), nth(args, 2))
 }
@@ -230,7 +230,7 @@ const SORTABLE: ReadonlySet<Node['k']> = new Set(['list', 'select', 'ident', 'fo
 
 function sortBy(build: Builder, args: Node[], target: Node): Node {
   if (!SORTABLE.has(target.k)) {
-    throw new MacroFault(
+    throw new MacroError(
       target,
       'sortBy can only be applied to a list, identifier, comprehension, call or select expression',
     )
@@ -262,14 +262,14 @@ function bitwise(build: Builder, args: Node[], target: Node, name: string): Node
 
 function numericArgs(args: Node[], target: Node, name: string): Node[] {
   const [first] = args
-  if (first === undefined) throw new MacroFault(target, `${name} requires at least one argument`)
+  if (first === undefined) throw new MacroError(target, `${name} requires at least one argument`)
   if (args.length === 1) {
     if (isNumericList(first) || mayBeNumeric(first)) return args
-    throw new MacroFault(first, `${name} invalid single argument value`)
+    throw new MacroError(first, `${name} invalid single argument value`)
   }
   for (const arg of args) {
     if (mayBeNumeric(arg)) continue
-    throw new MacroFault(arg, `${name} simple literal arguments must be numeric`)
+    throw new MacroError(arg, `${name} simple literal arguments must be numeric`)
   }
   return args
 }
@@ -300,13 +300,13 @@ function listVar(node: Node): string {
 function loopVars(args: Node[]): [string, string] {
   const first = loopVar(nth(args, 0))
   const second = loopVar(nth(args, 1))
-  if (first === second) throw new MacroFault(nth(args, 1), `duplicate variable name: ${first}`)
+  if (first === second) throw new MacroError(nth(args, 1), `duplicate variable name: ${first}`)
   return [first, second]
 }
 
 function simpleName(node: Node, message: string): string {
   if (node.k === 'ident') return node.name
-  throw new MacroFault(node, message)
+  throw new MacroError(node, message)
 }
 
 /** The parser matches the number of arguments before it expands. */

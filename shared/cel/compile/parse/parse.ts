@@ -4,7 +4,7 @@ import { runeCount } from '../../code-points.ts'
 import { Builder, Places } from '../../tree.ts'
 import type { Issue } from '../../types.ts'
 import { issueAt, sortIssues } from '../issues.ts'
-import { Abort, Cursor, OPERAND_STARTS, SyntaxFault } from './cursor.ts'
+import { Abort, Cursor, OPERAND_STARTS, SyntaxDiagnostic } from './cursor.ts'
 import type { Token, TokenKind } from './lexer.ts'
 import {
   bytesLiteral,
@@ -14,7 +14,7 @@ import {
   stringLiteral,
   uintLiteral,
 } from './literals.ts'
-import { type Macro, MacroFault } from './macros.ts'
+import { type Macro, MacroError } from './macros.ts'
 import { INFIX, LEVEL } from './operators.ts'
 
 /** A parsed expression: macros are expanded, nothing is checked. */
@@ -26,7 +26,7 @@ export type ParseResult =
 export type MacroTable = ReadonlyMap<string, readonly Macro[]>
 
 /**
- * The syntax tree of an expression in cel-go's grammar, optional syntax and back-quoted fields included, or every fault
+ * The syntax tree of an expression in cel-go's grammar, optional syntax and back-quoted fields included, or every error
  * found. Bounds: 100,000 code points, 250 levels of each nesting rule, 100,000 nodes.
  */
 export function parse(source: string, macros: MacroTable): ParseResult {
@@ -87,7 +87,7 @@ class Parser {
       if (this.#cursor.peek.kind !== 'end') this.#cursor.unexpected('<EOF>', ['end'])
       return ast
     } catch (thrown) {
-      if (thrown instanceof SyntaxFault || thrown instanceof Abort) return undefined
+      if (thrown instanceof SyntaxDiagnostic || thrown instanceof Abort) return undefined
       throw thrown
     }
   }
@@ -320,7 +320,7 @@ class Parser {
       if (this.places.count > CEL_MAX_NODES) this.#id(open)
       return node
     } catch (thrown) {
-      if (!(thrown instanceof MacroFault)) throw thrown
+      if (!(thrown instanceof MacroError)) throw thrown
       this.#cursor.report(this.places.of(thrown.node), thrown.message)
       return this.#placeholder(open)
     }

@@ -3,7 +3,7 @@ import type { CallCost } from '../cost/standard.ts'
 import type { Step } from '../frame.ts'
 import type { Implementation, Library } from '../implementation.ts'
 import { boundStep, dispatchStep, singletonStep } from '../library-call.ts'
-import { PlanFault } from './node.ts'
+import { PlanError } from './node.ts'
 
 const FUNCTIONS = new WeakMap<Library, ReadonlyMap<string, readonly Implementation[]>>()
 
@@ -57,7 +57,7 @@ export function libraryCallStep(
   const { fn } = node
   const [impl] = candidates
   if (impl === undefined && node.overloads !== undefined) {
-    throw new PlanFault(`no such overload: ${fn}`)
+    throw new PlanError(`no such overload: ${fn}`)
   }
   const short = steps.length <= 2 && impl !== undefined && impl.variadic === undefined
   if (short && candidates.length === 1) return boundStep(impl, steps, cost)

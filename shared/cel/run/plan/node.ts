@@ -3,7 +3,7 @@ import { type Attribute, attributeStep } from '../attribute.ts'
 import { Frame, type Step } from '../frame.ts'
 
 /** Thrown when a tree cannot be planned; `planWith` turns it into a failed result. */
-export class PlanFault {
+export class PlanError {
   readonly message: string
   constructor(message: string) {
     this.message = message

@@ -48,7 +48,7 @@ import { Program } from '../program.ts'
 import { regexStep } from '../regex-call.ts'
 import { candidatesOf, libraryCallStep, resolvedOverload } from './call.ts'
 import { planCheckedName, planUncheckedName } from './names.ts'
-import { constantOf, PlanFault, type PlanNode, stepOf } from './node.ts'
+import { constantOf, PlanError, type PlanNode, stepOf } from './node.ts'
 
 export interface PlanOptions {
   /** Decides whether constants are folded, and what a presence test costs. */
@@ -80,7 +80,7 @@ export function planWith(
     const step = stepOf(planner.plan(checked.ast), planner.presenceCost)
     return { ok: true, program: new Program(checked, step, planner.slots) }
   } catch (thrown) {
-    if (thrown instanceof PlanFault) return { ok: false, message: thrown.message }
+    if (thrown instanceof PlanError) return { ok: false, message: thrown.message }
     // The compiler bounds the depth of its trees, but one from elsewhere can overflow the stack.
     if (thrown instanceof RangeError) return { ok: false, message: 'the tree is too deep' }
     throw thrown
@@ -169,9 +169,9 @@ export class Planner {
 
   #qualifier(key: PlanNode, optional: boolean): Qualifier {
     if (key.kind !== 'const') return { kind: 'computed', key: this.#branch(key), optional }
-    if (key.value instanceof CelError) throw new PlanFault(key.value.message)
-    const fault = invalidKey(key.value)
-    if (fault !== undefined) throw new PlanFault(fault.message)
+    if (key.value instanceof CelError) throw new PlanError(key.value.message)
+    const error = invalidKey(key.value)
+    if (error !== undefined) throw new PlanError(error.message)
     return { kind: 'key', key: key.value, optional, test: false }
   }
 
@@ -280,7 +280,7 @@ export class Planner {
   #conditional(args: readonly PlanNode[]): PlanNode {
     const [condition, truthy, falsy] = args
     if (condition === undefined || truthy === undefined || falsy === undefined) {
-      throw new PlanFault('_?_:_ takes three arguments')
+      throw new PlanError('_?_:_ takes three arguments')
     }
     const attribute: Attribute = {
       root: {
@@ -367,7 +367,7 @@ export class Planner {
     cost: CallCost,
   ): Step {
     const { regex } = this.#options
-    if (regex === undefined) throw new PlanFault(`${impl.fn} needs the regex engine`)
+    if (regex === undefined) throw new PlanError(`${impl.fn} needs the regex engine`)
     const pattern = args[index]
     const constant = pattern?.kind === 'const' ? pattern.value : undefined
     const early = this.#optimize && impl.eager === true && typeof constant === 'string'
@@ -387,7 +387,7 @@ export class Planner {
 /** Folds the conversion of a constant; throws a PlanFault if it fails. */
 function foldConversion(step: Step): PlanNode {
   const value = constantOf(step)
-  if (value instanceof CelError) throw new PlanFault(value.message)
+  if (value instanceof CelError) throw new PlanError(value.message)
   return { kind: 'const', value }
 }
 
@@ -395,7 +395,7 @@ function compilePattern(engine: RegexEngine, pattern: string) {
   try {
     return engine.compile(pattern)
   } catch (thrown) {
-    throw new PlanFault(thrown instanceof Error ? thrown.message : String(thrown))
+    throw new PlanError(thrown instanceof Error ? thrown.message : String(thrown))
   }
 }
 

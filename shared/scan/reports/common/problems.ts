@@ -1,10 +1,10 @@
 import { counted } from '../../../apiserver/display/numbers.ts'
-import type { InputFault } from '../../../apiserver/source.ts'
+import type { InputError } from '../../../apiserver/source.ts'
 import { isFailing, type ScanFinding, type ScanReport } from '../../report.ts'
 import { summaryOf } from './summary.ts'
 
 /** A reason for an exit code other than 0 that is not a listed finding. */
-export interface ScanProblem extends InputFault {
+export interface ScanProblem extends InputError {
   status: 'fail' | 'error'
 }
 
@@ -15,11 +15,11 @@ export function isBlocking({ verdict, waiver }: ScanFinding, report: ScanReport)
 
 /** A format that shows these and the blocking findings cannot look green unless the scan passed. */
 export function problemsOf(report: ScanReport): ScanProblem[] {
-  const { exitCode, faults, notices, objects, unlisted } = report
+  const { exitCode, faults: errors, notices, objects, unlisted } = report
   if (exitCode === 0) return []
   const failing = notices.filter((notice) => isFailing(notice, report))
   const problems = [
-    ...faults.map((fault): ScanProblem => ({ ...fault, status: 'error' })),
+    ...errors.map((error): ScanProblem => ({ ...error, status: 'error' })),
     ...failing.map((notice): ScanProblem => ({ ...notice, status: 'fail' })),
   ]
   const isExplained =
@@ -34,7 +34,7 @@ export function problemsOf(report: ScanReport): ScanProblem[] {
 }
 
 /** The notices that are not among the problems. */
-export function plainNotices(report: ScanReport): InputFault[] {
+export function plainNotices(report: ScanReport): InputError[] {
   return report.notices
     .filter((notice) => !isFailing(notice, report))
     .map(({ type, message, place }) => ({

@@ -76,7 +76,7 @@ function outcomeOf({ exitCode, policies }: ScanReport): ScanOutcome {
 
 /** Everything that counts, in the order in which it decides the exit code. */
 function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTally): string {
-  const { counts, unlisted, faults, notices, failsOnWarnings } = report
+  const { counts, unlisted, faults: errors, notices, failsOnWarnings } = report
   const some = (number: number, noun: string, tail = '') =>
     number > 0 && counted(number, noun) + tail
   // An unlisted object leaves only its verdicts, and each stands for one finding or more.
@@ -88,7 +88,7 @@ function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTal
     outcome === 'nothing-judged' && 'no policy applies to any object',
     outcome === 'passed' &&
       (counts.waived + findings.waived > 0 ? 'no failure that counts' : 'no failures'),
-    some(faults.length, 'input error'),
+    some(errors.length, 'input error'),
     found('fail', 'failure'),
     found('unknown', 'undecided check'),
     some(notices.filter((notice) => isFailing(notice, report)).length, 'notice', ' under --strict'),

@@ -1,4 +1,4 @@
-import type { InputFault, InputPlace } from '../../../apiserver/source.ts'
+import type { InputError, InputPlace } from '../../../apiserver/source.ts'
 import { fieldText, objectText } from '../../names.ts'
 import type {
   FindingWaiver,
@@ -16,7 +16,7 @@ export function placeText({ file, line, column }: InputPlace): string {
   return `${file}:${line}:${column}`
 }
 
-export function faultText({ place, message }: InputFault): string {
+export function describeFailingField({ place, message }: InputError): string {
   return place ? `${placeText(place)}: ${message}` : message
 }
 

@@ -1,6 +1,6 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
 import { html, listOf, type Markup } from '../../../apiserver/display/page/html.ts'
-import type { InputFault } from '../../../apiserver/source.ts'
+import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { printable } from '../../../reports/escape.ts'
 import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
@@ -70,12 +70,12 @@ function card(title: string, tone: string, count: number, list: Markup | undefin
   )
 }
 
-function remarksView(title: string, tone: string, remarks: readonly InputFault[]) {
+function remarksView(title: string, tone: string, remarks: readonly InputError[]) {
   const groups = groupsOf(remarks, ({ message }) => message)
   return card(title, tone, remarks.length, listOf('lines', groups, remarkView))
 }
 
-function remarkView(same: NonEmpty<InputFault>): Markup {
+function remarkView(same: NonEmpty<InputError>): Markup {
   const places = same.flatMap(({ place }) => (place ? printable(placeText(place)) : []))
   return html`<p>${printable(same[0].message)}</p><code class="muted">${places.join(', ')}</code>`
 }

@@ -1,10 +1,10 @@
-import type { InputFault } from '../../../apiserver/source.ts'
+import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { printable } from '../../../reports/escape.ts'
 import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
 import { findingsOf } from '../common/groups.ts'
 import { statusOf } from '../common/summary.ts'
-import { faultText, type PolicyTitles, placeText, subjectText } from '../common/words.ts'
+import { describeFailingField, type PolicyTitles, placeText, subjectText } from '../common/words.ts'
 import { INDENT, type Pen, type PenStyle } from './pen.ts'
 
 const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
@@ -36,11 +36,11 @@ export function* unknownSection(
   }
 }
 
-/** Every fault, without an excerpt: there is no telling what a line holds that could not be read. */
-export function* faultSection({ faults }: ScanReport, pen: Pen): Generator<string> {
-  if (faults.length === 0) return
+/** Every error, without an excerpt: there is no telling what a line holds that could not be read. */
+export function* errorSection({ faults: errors }: ScanReport, pen: Pen): Generator<string> {
+  if (errors.length === 0) return
   yield `${pen.paint('bold', '== Input errors')}\n`
-  for (const same of byMessage(faults)) yield remark(pen, 'error', same)
+  for (const same of byMessage(errors)) yield remark(pen, 'error', same)
   yield ''
 }
 
@@ -62,12 +62,12 @@ export function* noticeSection(report: ScanReport, pen: Pen): Generator<string> 
   yield ''
 }
 
-function byMessage(faults: readonly InputFault[]): NonEmpty<InputFault>[] {
-  return groupsOf(faults, ({ message }) => message)
+function byMessage(errors: readonly InputError[]): NonEmpty<InputError>[] {
+  return groupsOf(errors, ({ message }) => message)
 }
 
-function remark(pen: Pen, label: PenStyle, same: NonEmpty<InputFault>): string {
-  if (same.length === 1) return pen.entry(label, faultText(same[0]))
+function remark(pen: Pen, label: PenStyle, same: NonEmpty<InputError>): string {
+  if (same.length === 1) return pen.entry(label, describeFailingField(same[0]))
   const places = same.flatMap(({ place }) => place ?? [])
   const lines = pen.folded(places, (place) => INDENT + pen.place(place))
   return [pen.entry(label, same[0].message), ...lines].join('\n')

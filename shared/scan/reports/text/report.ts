@@ -7,11 +7,16 @@ import { findingsOf } from '../common/groups.ts'
 import { problemsOf } from '../common/problems.ts'
 import type { ReportSettings } from '../common/settings.ts'
 import { figuresOf, type ScanOutcome, summaryOf } from '../common/summary.ts'
-import { faultText, findingLine, type PolicyTitles, policyTitles } from '../common/words.ts'
+import {
+  describeFailingField,
+  findingLine,
+  type PolicyTitles,
+  policyTitles,
+} from '../common/words.ts'
 import { fileSections } from './files.ts'
 import { FindingWriter } from './finding.ts'
 import { MARGIN, Pen, type PenStyle } from './pen.ts'
-import { faultSection, noticeSection, unknownSection } from './remarks.ts'
+import { errorSection, noticeSection, unknownSection } from './remarks.ts'
 
 const OUTCOME_STYLES: Readonly<Record<ScanOutcome, PenStyle>> = {
   passed: 'pass',
@@ -32,7 +37,7 @@ function* fullLines(report: ScanReport, settings: ReportSettings): Generator<str
   yield* fileSections(report, { pen, titleOf, writer, excerpts: new Excerpts(settings.files) })
   yield* noticeSection(report, pen)
   yield* unknownSection(report, pen, titleOf)
-  yield* faultSection(report, pen)
+  yield* errorSection(report, pen)
   yield* summaryLines(report, pen, titleOf)
 }
 
@@ -54,6 +59,6 @@ function* quietLines(report: ScanReport): Generator<string> {
   const titleOf = policyTitles(report)
   for (const found of findingsOf(report)) yield printable(findingLine(found, titleOf))
   for (const { place, status, message } of problemsOf(report)) {
-    yield printable(faultText({ place, message: `${status}: ${message}` }))
+    yield printable(describeFailingField({ place, message: `${status}: ${message}` }))
   }
 }

@@ -16,9 +16,9 @@ export function folderWith(files: Files) {
   async function report(line: string, io?: Partial<Io>) {
     const { code, out, err } = await scan(`${line} -o json`, io)
     if (out === '') throw new Error(err)
-    const { files, faults, notices }: ScanReport = JSON.parse(out)
+    const { files, faults: errors, notices }: ScanReport = JSON.parse(out)
     const told = notices.filter(({ type }) => type === 'info').map(({ message }) => message)
-    return { code, err, files, told, faults: faults.map(({ message }) => message) }
+    return { code, err, files, told, faults: errors.map(({ message }) => message) }
   }
   return { ...folder, scan, report }
 }

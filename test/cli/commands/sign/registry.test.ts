@@ -103,7 +103,7 @@ describe('logins', () => {
     const image = await newImage()
     const elsewhere = await ownRegistry({})
     const headers = { location: `${elsewhere.url}/upload` }
-    registry.faults.add({ kind: 'status', status: 202, headers }, { on: /^POST/ })
+    registry.errors.add({ kind: 'status', status: 202, headers }, { on: /^POST/ })
     expect((await run(`sign ${image} ${KEY}`)).code).toBe(2)
     expect(elsewhere.requests).toEqual([])
   })
@@ -124,9 +124,9 @@ describe('a tag that signers share', () => {
   test.each([
     ['is refused', { kind: 'status', status: 403 }, 'could not read the tag'],
     ['is no manifest', { kind: 'status', status: 200, body: '<html>' }, 'the tag sha256-'],
-  ] as const)('is not written over if reading it %s', async (_, fault, message) => {
+  ] as const)('is not written over if reading it %s', async (_, error, message) => {
     const image = await newImage()
-    registry.faults.add(fault, { on: /^GET .*\.sig$/ })
+    registry.errors.add(error, { on: /^GET .*\.sig$/ })
     const { code, err } = await run(`sign ${image} ${KEY} --layout tag`)
     expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining(message) })
     expect(manifestsPut()).toEqual([])
@@ -144,7 +144,7 @@ describe('a tag that signers share', () => {
   test('is written where the referrers API leads out of the registry', async () => {
     const image = await newImage()
     const website = await ownRegistry({})
-    registry.faults.add({ kind: 'redirect', to: `${website.url}/v2/` }, { on: /referrers/ })
+    registry.errors.add({ kind: 'redirect', to: `${website.url}/v2/` }, { on: /referrers/ })
     expect((await run(`sign ${image} ${KEY} --force`)).code).toBe(0)
     expect(manifestsPut().at(-1)?.url).toMatch(/manifests\/sha256-\w{64}$/)
     expect(website.requests).toEqual([])
@@ -153,7 +153,7 @@ describe('a tag that signers share', () => {
 
 test('a push that fails once is tried again', async () => {
   const image = await newImage()
-  registry.faults.add({ kind: 'status', status: 503 }, { on: /^PUT .*manifests/, times: 1 })
+  registry.errors.add({ kind: 'status', status: 503 }, { on: /^PUT .*manifests/, times: 1 })
   expect((await run(`sign ${image} ${KEY}`)).code).toBe(0)
   expect(await verdictOf(image)).toBe('verified')
 })

@@ -53,7 +53,7 @@ beforeAll(async () => {
 })
 afterEach(() => {
   for (const server of [issuer, services]) {
-    server.faults.clear()
+    server.errors.clear()
     server.calls.length = 0
   }
 })
@@ -93,7 +93,7 @@ describe('which services see a signature', () => {
     const target = [...repository.files.keys()].find((name) => name.includes('signing_config'))!
     repository.files.set(target, repository.files.get(target)!.toReversed())
     expect(await sign(flags)).toEqual(refused('is refused'))
-    mirror.faults.set('timestamp.json', 503)
+    mirror.errors.set('timestamp.json', 503)
     expect(await sign(flags)).toEqual(refused('is unreachable'))
   })
 
@@ -117,7 +117,7 @@ describe('which services see a signature', () => {
 
   test('none without the right to push', async () => {
     const image = await newImage()
-    registry.faults.add({ kind: 'status', status: 403 }, { on: /^POST/ })
+    registry.errors.add({ kind: 'status', status: 403 }, { on: /^POST/ })
     expect(await run(`sign ${image} ${CONFIG}`, withToken())).toEqual(refused('right to push'))
     expect(services.calls).toEqual([])
   })
@@ -145,8 +145,8 @@ describe('a service that fails', () => {
     [REKOR_V2, () => Response.json({}), '', /without a log entry/],
     [TIMESTAMP, denial, '', /without a timestamp of what it was sent/],
     [TIMESTAMP, ofOtherBytes, '', /without a timestamp of what it was sent/],
-  ])('at %s is named, and nothing is pushed (%#)', async (path, fault, flags, message) => {
-    services.faults.set(path, fault)
+  ])('at %s is named, and nothing is pushed (%#)', async (path, error, flags, message) => {
+    services.errors.set(path, error)
     expect(await sign(`${CONFIG} ${flags}`)).toMatchObject({
       code: 2,
       err: expect.stringMatching(message),
@@ -234,7 +234,7 @@ describe('the identity', () => {
   })
 
   test('a login that the user denies is told', async () => {
-    issuer.faults.set('/auth', ({ params }) =>
+    issuer.errors.set('/auth', ({ params }) =>
       Response.redirect(
         `${params.get('redirect_uri')}?error=access_denied&state=${params.get('state')}`,
       ),

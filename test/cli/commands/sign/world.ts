@@ -25,7 +25,7 @@ export function useWorld(): void {
     writeKey('release')
   })
   afterEach(() => {
-    registry.faults.clear()
+    registry.errors.clear()
     registry.requests.length = 0
   })
   afterAll(async () => {

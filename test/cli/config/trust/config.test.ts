@@ -15,12 +15,12 @@ const base = {
   clusters: [{ name: 'prod', tokens: ['a'.repeat(64)] }],
 }
 
-function faultsOf(trust: unknown) {
+function errorsOf(trust: unknown) {
   try {
     parseConfig({ ...base, trust })
     return []
   } catch (thrown) {
-    return (thrown as AdmissionError).faults.map(
+    return (thrown as AdmissionError).errors.map(
       ({ path: where, message }) => `${where}: ${message}`,
     )
   }
@@ -45,17 +45,17 @@ describe('trust in a config', () => {
   })
 
   test.each([
-    { name: 'is no list', trust: {}, faults: ['trust: expected a list, found an object'] },
-    { name: 'is empty', trust: [], faults: ['trust: expected at least 1 entries, found 0'] },
+    { name: 'is no list', trust: {}, errors: ['trust: expected a list, found an object'] },
+    { name: 'is empty', trust: [], errors: ['trust: expected at least 1 entries, found 0'] },
     {
       name: 'has an entry without a file',
       trust: [{}],
-      faults: ['trust[0].trustedRoot: is required'],
+      errors: ['trust[0].trustedRoot: is required'],
     },
     {
       name: 'has an empty file name',
       trust: [{ trustedRoot: ' ', root: '' }],
-      faults: [
+      errors: [
         'trust[0].trustedRoot: expected a file, such as trusted_root.json',
         'trust[0].root: expected a file, such as root.json',
       ],
@@ -63,7 +63,7 @@ describe('trust in a config', () => {
     {
       name: 'has an unknown key',
       trust: [{ trustedRoot: 'a.json', mirrors: 'https://a.example.com' }],
-      faults: ['trust[0].mirrors: unknown key; did you mean "mirror"?'],
+      errors: ['trust[0].mirrors: unknown key; did you mean "mirror"?'],
     },
     ...[
       'tuf.example.com',
@@ -76,7 +76,7 @@ describe('trust in a config', () => {
     ].map((mirror) => ({
       name: `names the mirror "${mirror}"`,
       trust: [{ mirror, trustedRoot: 'a.json' }],
-      faults: [`trust[0].mirror: ${MIRROR}`],
+      errors: [`trust[0].mirror: ${MIRROR}`],
     })),
     {
       name: 'names a mirror twice',
@@ -86,13 +86,13 @@ describe('trust in a config', () => {
         { mirror: 'https://TUF.example.com/', trustedRoot: 'c.json' },
         { mirror: 'https://tuf-repo-cdn.sigstore.dev/', trustedRoot: 'd.json' },
       ],
-      faults: [
+      errors: [
         'trust[2]: is for the same mirror as trust[0]: keep the one whose trusted root counts',
         'trust[3]: is for the same mirror as trust[1]: keep the one whose trusted root counts',
       ],
     },
-  ])('is refused when it $name', ({ trust, faults }) => {
-    expect(faultsOf(trust)).toEqual(faults)
+  ])('is refused when it $name', ({ trust, errors }) => {
+    expect(errorsOf(trust)).toEqual(errors)
   })
 })
 
@@ -127,7 +127,7 @@ describe('readConfig', () => {
     await expect(readConfig(at('countersign.yaml'), NOW)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
       message: `${at('countersign.yaml')}: 1 fault`,
-      faults: [
+      errors: [
         {
           path: `${at('countersign.yaml')}:4:18`,
           message: `trust[1].trustedRoot: no file ${at('no.json')}; \`countersign trust --out ${at('no.json')}\` writes it`,

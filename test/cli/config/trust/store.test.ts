@@ -141,7 +141,7 @@ describe('loadTrust names every fault, where', () => {
     const loading = load([{ trustedRoot: 'open.json' }, { mirror: GITHUB, ...entry }], now)
     await expect(loading).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: [{ path: 'trust[1].trustedRoot', message: message() }],
+      errors: [{ path: 'trust[1].trustedRoot', message: message() }],
     })
   })
 
@@ -155,7 +155,7 @@ describe('loadTrust names every fault, where', () => {
   ])('the TUF root is $root', async ({ root, message }) => {
     await expect(load([{ trustedRoot: 'root.json', root }])).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      faults: [{ path: 'trust[0].root', message: expect.stringMatching(message) }],
+      errors: [{ path: 'trust[0].root', message: expect.stringMatching(message) }],
     })
   })
 

@@ -62,11 +62,11 @@ const saying = (status: object, more: object = {}): Script => ({
 })
 const YES = saying({ allowed: true })
 
-type Policy = NonNullable<Parameters<typeof createApiServer>[0]['reviewPlugin']>
+type Policy = NonNullable<Parameters<typeof createApiServer>[0]['imagePolicyWebhook']>
 
 function apiServer(policy: Partial<Policy> = {}): ApiServer {
-  const reviewPlugin = { url, wait: async () => undefined, ...policy }
-  const made = createApiServer({ ca: certificates.ca, now: () => clock.now, reviewPlugin })
+  const imagePolicyWebhook = { url, wait: async () => undefined, ...policy }
+  const made = createApiServer({ ca: certificates.ca, now: () => clock.now, imagePolicyWebhook })
   opened.push(made)
   return made
 }

@@ -32,7 +32,7 @@ const keyOf = (keyId: string): KmsKey => ({ keyId, region: kms.region, endpoint:
 const made = (spec: string, usage: string) => kms.createKey({ spec, usage })
 
 /** `CODE message` of a failure. */
-async function faultOf(promise: Promise<unknown>): Promise<string> {
+async function errorOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'no error',
     (error: AdmissionError) => `${error.code} ${error.message}`,
@@ -60,7 +60,7 @@ describe('createAwsKms', () => {
       callTimeoutMs: 50,
       setupMs: 50,
     })
-    expect(await faultOf(port.getPublicKey(keyOf(id), SIGNAL()))).toBe(
+    expect(await errorOf(port.getPublicKey(keyOf(id), SIGNAL()))).toBe(
       `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no AWS credentials in time`,
     )
   })
@@ -86,23 +86,23 @@ describe('createAwsKms', () => {
   })
 
   test.each([
-    { name: 'one throttled call', fault: { kind: 'throttle', times: 1 } },
+    { name: 'one throttled call', error: { kind: 'throttle', times: 1 } },
     {
       name: 'one internal error',
-      fault: { kind: 'error', type: 'KMSInternalException', times: 1 },
+      error: { kind: 'error', type: 'KMSInternalException', times: 1 },
     },
     {
       name: 'one timeout of a dependency',
-      fault: { kind: 'error', type: 'DependencyTimeoutException', times: 1 },
+      error: { kind: 'error', type: 'DependencyTimeoutException', times: 1 },
     },
     {
       name: 'one unavailable key',
-      fault: { kind: 'error', type: 'KeyUnavailableException', times: 1 },
+      error: { kind: 'error', type: 'KeyUnavailableException', times: 1 },
     },
-  ] as const)('gets over $name', async ({ fault }) => {
+  ] as const)('gets over $name', async ({ error }) => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const before = kms.calls.GetPublicKey ?? 0
-    kms.fail(fault)
+    kms.fail(error)
     expect((await portOf().getPublicKey(keyOf(id), SIGNAL())).keySpec).toBe('ECC_NIST_P256')
     expect(kms.calls.GetPublicKey).toBe(before + 2)
   })
@@ -110,27 +110,27 @@ describe('createAwsKms', () => {
   test.each([
     {
       name: 'throttling',
-      fault: { kind: 'throttle', times: 9 },
+      error: { kind: 'throttle', times: 9 },
       reason: 'KMS throttles (ThrottlingException)',
       tries: 2,
     },
     {
       name: 'an internal error',
-      fault: { kind: 'error', type: 'KMSInternalException', times: 9 },
+      error: { kind: 'error', type: 'KMSInternalException', times: 9 },
       reason: 'KMS failed (KMSInternalException)',
       tries: 2,
     },
     {
       name: 'no connection',
-      fault: { kind: 'down' },
+      error: { kind: 'down' },
       reason: 'the connection failed (ECONNRESET)',
       tries: 2,
     },
-  ] as const)('says KMS_UNAVAILABLE after two tries of $name', async ({ fault, reason, tries }) => {
+  ] as const)('says KMS_UNAVAILABLE after two tries of $name', async ({ error, reason, tries }) => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const before = kms.calls.GetPublicKey ?? 0
-    kms.fail(fault)
-    const message = await faultOf(portOf().getPublicKey(keyOf(id), SIGNAL()))
+    kms.fail(error)
+    const message = await errorOf(portOf().getPublicKey(keyOf(id), SIGNAL()))
     const prefix = `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: `
     expect(message.slice(0, prefix.length)).toBe(prefix)
     expect(message.slice(prefix.length)).toEqual(reason)
@@ -142,7 +142,7 @@ describe('createAwsKms', () => {
     const before = kms.calls.GetPublicKey ?? 0
     kms.fail({ kind: 'slow', ms: 60_000 })
     // Long enough for the request to arrive on a busy machine.
-    const message = await faultOf(portOf({ callTimeoutMs: 500 }).getPublicKey(keyOf(id), SIGNAL()))
+    const message = await errorOf(portOf({ callTimeoutMs: 500 }).getPublicKey(keyOf(id), SIGNAL()))
     expect(message).toBe(
       `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no answer in time`,
     )
@@ -152,10 +152,10 @@ describe('createAwsKms', () => {
   test('says DEADLINE_EXCEEDED when the request ends, before or during the call', async () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const expected = `DEADLINE_EXCEEDED KMS GetPublicKey of ${id} in eu-central-1: no time left`
-    expect(await faultOf(portOf().getPublicKey(keyOf(id), AbortSignal.abort()))).toBe(expected)
+    expect(await errorOf(portOf().getPublicKey(keyOf(id), AbortSignal.abort()))).toBe(expected)
     kms.fail({ kind: 'slow', ms: 60_000 })
     const controller = new AbortController()
-    const calling = faultOf(portOf().getPublicKey(keyOf(id), controller.signal))
+    const calling = errorOf(portOf().getPublicKey(keyOf(id), controller.signal))
     controller.abort()
     expect(await calling).toBe(expected)
   })
@@ -180,7 +180,7 @@ describe('createAwsKms', () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const before = kms.calls.GetPublicKey ?? 0
     kms.fail({ kind: 'error', type, times: 9 })
-    expect(await faultOf(portOf().getPublicKey(keyOf(id), SIGNAL()))).toBe(
+    expect(await errorOf(portOf().getPublicKey(keyOf(id), SIGNAL()))).toBe(
       `KMS_REFUSED KMS GetPublicKey of ${id} in eu-central-1: ${reason} (${type})`,
     )
     expect(kms.calls.GetPublicKey).toBe(before + 1)
@@ -189,7 +189,7 @@ describe('createAwsKms', () => {
   test('says KMS_REFUSED when the key is of another region than the credentials are signed for', async () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const key = { ...keyOf(id), region: 'us-east-1' }
-    expect(await faultOf(portOf().getPublicKey(key, SIGNAL()))).toBe(
+    expect(await errorOf(portOf().getPublicKey(key, SIGNAL()))).toBe(
       `KMS_REFUSED KMS GetPublicKey of ${id} in us-east-1: HTTP 400 (InvalidSignatureException)`,
     )
   })
@@ -205,7 +205,7 @@ describe('createAwsKms', () => {
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
     const key = { keyId: 'alias/a', region: 'eu-central-1', endpoint: `http://127.0.0.1:${port}` }
-    const message = await faultOf(portOf().getPublicKey(key, SIGNAL()))
+    const message = await errorOf(portOf().getPublicKey(key, SIGNAL()))
     server.close()
     server.closeAllConnections()
     expect(message.split(' ')[0]).toBe(code)
@@ -219,7 +219,7 @@ describe('createAwsKms', () => {
       'ThrottlingException',
     ]) {
       kms.fail({ kind: 'error', type, times: 9 })
-      const message = await faultOf(portOf().getPublicKey(keyOf(id), SIGNAL()))
+      const message = await errorOf(portOf().getPublicKey(keyOf(id), SIGNAL()))
       expect(message).not.toContain(SECRET)
       expect(message).not.toContain('AKIALOCAL')
     }

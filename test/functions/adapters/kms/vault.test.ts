@@ -8,7 +8,7 @@ import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_VAULT_ANSWER_BYTES } from '#shared/limits/kms.ts'
 import type { FetchPort, VaultKey } from '#shared/ports.ts'
-import { startVault, type VaultEmulator, type VaultFault } from '#test/fakes/vault/server.ts'
+import { startVault, type VaultEmulator, type VaultFailure } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
 
 const TOKEN = 'hvs.correct-horse-battery-staple'
@@ -33,7 +33,7 @@ const keyOf = (name = 'release'): VaultKey => ({
 })
 
 /** `CODE message` of a failure. */
-async function faultOf(promise: Promise<unknown>): Promise<string> {
+async function errorOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'no error',
     (error: AdmissionError) => `${error.code} ${error.message}`,
@@ -136,102 +136,105 @@ describe('createVault', () => {
     expect(await port.verify(keyOf(name), wrong, SIGNAL())).toBe(false)
   })
 
-  test.each<{ name: string; fault: VaultFault }>([
-    { name: 'one throttled call', fault: { kind: 'status', status: 429, times: 1 } },
-    { name: 'one failure', fault: { kind: 'status', status: 500, times: 1 } },
-    { name: 'one answer of a standby', fault: { kind: 'status', status: 473, times: 1 } },
-    { name: 'one answer behind in replication', fault: { kind: 'status', status: 412, times: 1 } },
-    { name: 'one moment of being sealed', fault: { kind: 'status', status: 503, times: 1 } },
-  ])('gets over $name', async ({ fault }) => {
-    vault.fail(fault)
+  test.each<{ name: string; error: VaultFailure }>([
+    { name: 'one throttled call', error: { kind: 'status', status: 429, times: 1 } },
+    { name: 'one failure', error: { kind: 'status', status: 500, times: 1 } },
+    { name: 'one answer of a standby', error: { kind: 'status', status: 473, times: 1 } },
+    { name: 'one answer behind in replication', error: { kind: 'status', status: 412, times: 1 } },
+    { name: 'one moment of being sealed', error: { kind: 'status', status: 503, times: 1 } },
+  ])('gets over $name', async ({ error: problem }) => {
+    vault.fail(problem)
     const [{ type }, requests] = await counting(() => portOf().getPublicKey(keyOf(), SIGNAL()))
     expect([type, requests]).toEqual(['ecdsa-p256', 2])
   })
 
-  test.each<{ name: string; fault: VaultFault; reason: string; tries: number }>([
+  test.each<{ name: string; error: VaultFailure; reason: string; tries: number }>([
     {
       name: 'throttling',
-      fault: { kind: 'status', status: 429, times: 9 },
+      error: { kind: 'status', status: 429, times: 9 },
       reason: 'Vault throttles (HTTP 429)',
       tries: 2,
     },
     {
       name: 'a failure',
-      fault: { kind: 'status', status: 500, times: 9 },
+      error: { kind: 'status', status: 500, times: 9 },
       reason: 'HTTP 500',
       tries: 2,
     },
     {
       name: 'a Vault that is sealed',
-      fault: { kind: 'sealed' },
+      error: { kind: 'sealed' },
       reason: 'Vault is sealed or in maintenance (HTTP 503)',
       tries: 2,
     },
     {
       name: 'a connection that is cut',
-      fault: { kind: 'down' },
+      error: { kind: 'down' },
       reason: 'the connection failed (UND_ERR_SOCKET)',
       tries: 2,
     },
     {
       name: 'a page that is not JSON',
-      fault: { kind: 'body', body: '<html>' },
+      error: { kind: 'body', body: '<html>' },
       reason: 'no usable answer, it is not JSON',
       tries: 1,
     },
     {
       name: 'a key that occurs twice',
-      fault: { kind: 'body', body: '{"data":{"latest_version":1,"latest_version":2}}' },
+      error: { kind: 'body', body: '{"data":{"latest_version":1,"latest_version":2}}' },
       reason: 'no usable answer, it is not JSON',
       tries: 1,
     },
     {
       name: 'nesting without end',
-      fault: { kind: 'body', body: `{"data":${'['.repeat(1e5)}` },
+      error: { kind: 'body', body: `{"data":${'['.repeat(1e5)}` },
       reason: 'no usable answer, it is not JSON',
       tries: 1,
     },
     {
       name: 'an answer that is too large',
-      fault: { kind: 'body', body: ' '.repeat(MAX_VAULT_ANSWER_BYTES + 1) },
+      error: { kind: 'body', body: ' '.repeat(MAX_VAULT_ANSWER_BYTES + 1) },
       reason: 'no usable answer, it is too large',
       tries: 1,
     },
     {
       name: 'an answer without content',
-      fault: { kind: 'status', status: 203, times: 9 },
+      error: { kind: 'status', status: 203, times: 9 },
       reason: 'no usable answer (HTTP 203)',
       tries: 1,
     },
     {
       name: 'an answer without data',
-      fault: { kind: 'body', body: '{"data":null}' },
+      error: { kind: 'body', body: '{"data":null}' },
       reason: 'no usable answer, it has no data',
       tries: 1,
     },
     {
       name: 'data of another kind',
-      fault: { kind: 'body', body: '{"data":{"keys":["a"]}}' },
+      error: { kind: 'body', body: '{"data":{"keys":["a"]}}' },
       reason: 'no usable answer, it describes no transit key',
       tries: 1,
     },
     {
       name: 'a key without its latest version',
-      fault: {
+      error: {
         kind: 'body',
         body: '{"data":{"type":"ed25519","latest_version":2,"keys":{"1":{"public_key":"a"}}}}',
       },
       reason: 'no usable answer, it lacks the latest version of the key',
       tries: 1,
     },
-  ])('says KMS_UNAVAILABLE after $tries tries of $name', async ({ fault, reason, tries }) => {
-    vault.fail(fault)
-    const [message, requests] = await counting(() =>
-      faultOf(portOf().getPublicKey(keyOf(), SIGNAL())),
-    )
-    expect(message).toBe(`KMS_UNAVAILABLE Vault: key release in team-a/transit: ${reason}`)
-    expect(requests).toBe(tries)
-  })
+  ])(
+    'says KMS_UNAVAILABLE after $tries tries of $name',
+    async ({ error: problem, reason, tries }) => {
+      vault.fail(problem)
+      const [message, requests] = await counting(() =>
+        errorOf(portOf().getPublicKey(keyOf(), SIGNAL())),
+      )
+      expect(message).toBe(`KMS_UNAVAILABLE Vault: key release in team-a/transit: ${reason}`)
+      expect(requests).toBe(tries)
+    },
+  )
 
   test.each([
     {
@@ -249,7 +252,7 @@ describe('createVault', () => {
   ])('says KMS_REFUSED after one try of $status', async ({ status, reason }) => {
     vault.fail({ kind: 'status', status, times: 9 })
     const [message, requests] = await counting(() =>
-      faultOf(portOf().getPublicKey(keyOf(), SIGNAL())),
+      errorOf(portOf().getPublicKey(keyOf(), SIGNAL())),
     )
     expect(message).toBe(`KMS_REFUSED Vault: key release in team-a/transit: ${reason}`)
     expect(requests).toBe(1)
@@ -260,14 +263,14 @@ describe('createVault', () => {
     { name: 'a mount that is none', key: { mount: 'kv' }, code: 'KMS_REFUSED' },
     { name: 'another namespace', key: { namespace: 'admin' }, code: 'KMS_REFUSED' },
   ])('is refused $name', async ({ key, code }) => {
-    const message = await faultOf(portOf().getPublicKey({ ...keyOf(), ...key }, SIGNAL()))
+    const message = await errorOf(portOf().getPublicKey({ ...keyOf(), ...key }, SIGNAL()))
     expect(message.split(' ')[0]).toBe(code)
   })
 
   test('takes a key that was deleted softly for deleted', async () => {
     const key = await vault.createKey('softly', 'ecdsa-p256')
     key.softDeleted = true
-    expect(await faultOf(portOf().getPublicKey(keyOf('softly'), SIGNAL()))).toBe(
+    expect(await errorOf(portOf().getPublicKey(keyOf('softly'), SIGNAL()))).toBe(
       'KMS_REFUSED Vault: key softly in team-a/transit: the key is deleted',
     )
   })
@@ -278,7 +281,7 @@ describe('createVault', () => {
     key.minDecryptionVersion = 2
     const call = { input: new Uint8Array(32), hash: 'sha2-256', signature: utf8('a') } as const
     const verify = (version: number) =>
-      faultOf(portOf().verify(keyOf('old'), { ...call, version }, SIGNAL()))
+      errorOf(portOf().verify(keyOf('old'), { ...call, version }, SIGNAL()))
     expect(await verify(1)).toMatch(/^KMS_REFUSED Vault: verify with key old in team-a\/transit: /)
     expect(await verify(2)).toBe('no error')
     expect(await verify(3)).toMatch(/^KMS_REFUSED /)
@@ -288,7 +291,7 @@ describe('createVault', () => {
     for (const body of ['{"data":{}}', '{"data":{"valid":"true"}}', '{"data":{"valid":1}}']) {
       vault.fail({ kind: 'body', body })
       const call = { input: MESSAGE, signature: utf8('a'), version: 1 }
-      expect(await faultOf(portOf().verify(keyOf(), call, SIGNAL()))).toBe(
+      expect(await errorOf(portOf().verify(keyOf(), call, SIGNAL()))).toBe(
         'KMS_UNAVAILABLE Vault: verify with key release in team-a/transit: no usable answer, it does not say whether the signature is valid',
       )
     }
@@ -300,7 +303,7 @@ describe('createVault', () => {
     const location = `${elsewhere.url}/v1/transit/keys/release`
     vault.fail({ kind: 'status', status, times: 9, location })
     const [message, requests] = await counting(() =>
-      faultOf(portOf().getPublicKey(keyOf(), SIGNAL())),
+      errorOf(portOf().getPublicKey(keyOf(), SIGNAL())),
     )
     const seen = elsewhere.requests.length
     await elsewhere.close()
@@ -313,7 +316,7 @@ describe('createVault', () => {
   test('says KMS_UNAVAILABLE after one try when no answer comes in time', async () => {
     vault.fail({ kind: 'slow', ms: 60_000 })
     const [message, requests] = await counting(() =>
-      faultOf(portOf({ callTimeoutMs: 50 }).getPublicKey(keyOf(), SIGNAL())),
+      errorOf(portOf({ callTimeoutMs: 50 }).getPublicKey(keyOf(), SIGNAL())),
     )
     expect(message).toBe('KMS_UNAVAILABLE Vault: key release in team-a/transit: no answer in time')
     expect(requests).toBe(1)
@@ -321,17 +324,17 @@ describe('createVault', () => {
 
   test('does not wait for a platform that ignores its signal', async () => {
     const port = portOf({ callTimeoutMs: 50, fetch: () => new Promise(() => {}) })
-    expect(await faultOf(port.getPublicKey(keyOf(), SIGNAL()))).toBe(
+    expect(await errorOf(port.getPublicKey(keyOf(), SIGNAL()))).toBe(
       'KMS_UNAVAILABLE Vault: key release in team-a/transit: no answer in time',
     )
   })
 
   test('says DEADLINE_EXCEEDED when the request ends, before or during the call', async () => {
     const expected = 'DEADLINE_EXCEEDED Vault: key release in team-a/transit: no time left'
-    expect(await faultOf(portOf().getPublicKey(keyOf(), AbortSignal.abort()))).toBe(expected)
+    expect(await errorOf(portOf().getPublicKey(keyOf(), AbortSignal.abort()))).toBe(expected)
     vault.fail({ kind: 'slow', ms: 60_000 })
     const controller = new AbortController()
-    const calling = faultOf(portOf().getPublicKey(keyOf(), controller.signal))
+    const calling = errorOf(portOf().getPublicKey(keyOf(), controller.signal))
     controller.abort()
     expect(await calling).toBe(expected)
   })
@@ -341,7 +344,7 @@ describe('createVault', () => {
       throw new AdmissionError('CONFIG_INVALID', 'variable VAULT_TOKEN is not set')
     }
     const [message, requests] = await counting(() =>
-      faultOf(portOf({ token }).getPublicKey(keyOf(), SIGNAL())),
+      errorOf(portOf({ token }).getPublicKey(keyOf(), SIGNAL())),
     )
     expect([message, requests]).toEqual(['CONFIG_INVALID variable VAULT_TOKEN is not set', 0])
   })
@@ -392,15 +395,15 @@ describe('createVault', () => {
   })
 
   test('says nothing of its token in any error, down to the causes', async () => {
-    const faults: VaultFault[] = [
+    const errors: VaultFailure[] = [
       { kind: 'status', status: 403, times: 9 },
       { kind: 'status', status: 500, times: 9 },
       { kind: 'body', body: JSON.stringify({ token: TOKEN }) },
       { kind: 'body', body: TOKEN },
       { kind: 'down' },
     ]
-    for (const fault of faults) {
-      vault.fail(fault)
+    for (const problem of errors) {
+      vault.fail(problem)
       const error: unknown = await portOf()
         .getPublicKey(keyOf(), SIGNAL())
         .catch((thrown: unknown) => thrown)
@@ -429,7 +432,7 @@ describe('createVault over TLS', () => {
 
   test('sends nothing to a server the platform does not trust', async () => {
     const before = secure.requests.length
-    const message = await faultOf(portOf().getPublicKey(key(), SIGNAL()))
+    const message = await errorOf(portOf().getPublicKey(key(), SIGNAL()))
     expect(message).toMatch(
       /^KMS_UNAVAILABLE Vault: key release in transit: the connection failed \([A-Z_]+\)$/,
     )

@@ -226,7 +226,7 @@ describe('a login of a provider', () => {
   test('that was refused is not asked for again at once, and then it is', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.faults.add({ kind: 'status', status: 403 })
+    const stop = internet.clouds.errors.add({ kind: 'status', status: 403 })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNAUTHORIZED/)
     stop()
     internet.clock.now += LOGIN_REFUSAL_TTL_MS - 1
@@ -239,7 +239,7 @@ describe('a login of a provider', () => {
   test('that could not be asked for is asked for again', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.faults.add({ kind: 'down' })
+    const stop = internet.clouds.errors.add({ kind: 'down' })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNREACHABLE/)
     stop()
     expect(await pull(client, 'gcr.io')).toBe('ok')
@@ -248,7 +248,7 @@ describe('a login of a provider', () => {
   test('ends with its request, and that of another goes on', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.faults.add({ kind: 'stall' })
+    const stop = internet.clouds.errors.add({ kind: 'stall' })
     const first = new AbortController()
     const waiting = pull(client, 'gcr.io', { signal: first.signal })
     first.abort()
@@ -259,41 +259,41 @@ describe('a login of a provider', () => {
 })
 
 describe('a provider that gives no login', () => {
-  test.each<{ name: string; fault: object; code: string; tries?: number; only?: string[] }>([
-    { name: 'says no', fault: { status: 401 }, code: 'REGISTRY_UNAUTHORIZED' },
-    { name: 'forbids', fault: { status: 403 }, code: 'REGISTRY_UNAUTHORIZED' },
-    { name: 'is not there', fault: { status: 404 }, code: 'REGISTRY_UNAUTHORIZED' },
+  test.each<{ name: string; error: object; code: string; tries?: number; only?: string[] }>([
+    { name: 'says no', error: { status: 401 }, code: 'REGISTRY_UNAUTHORIZED' },
+    { name: 'forbids', error: { status: 403 }, code: 'REGISTRY_UNAUTHORIZED' },
+    { name: 'is not there', error: { status: 404 }, code: 'REGISTRY_UNAUTHORIZED' },
     {
       name: 'denies access as AWS does',
-      fault: { status: 400, body: '{"__type":"AccessDeniedException"}' },
+      error: { status: 400, body: '{"__type":"AccessDeniedException"}' },
       code: 'REGISTRY_UNAUTHORIZED',
     },
-    { name: 'throttles', fault: { status: 429 }, code: 'REGISTRY_THROTTLED', tries: 2 },
+    { name: 'throttles', error: { status: 429 }, code: 'REGISTRY_THROTTLED', tries: 2 },
     {
       name: 'throttles as AWS does',
-      fault: { status: 400, body: '{"__type":"com.amazon.coral#ThrottlingException"}' },
+      error: { status: 400, body: '{"__type":"com.amazon.coral#ThrottlingException"}' },
       code: 'REGISTRY_THROTTLED',
       tries: 2,
       only: [ECR],
     },
     {
       name: 'asks to come back as OAuth does',
-      fault: { status: 400, body: '{"error":"temporarily_unavailable"}' },
+      error: { status: 400, body: '{"error":"temporarily_unavailable"}' },
       code: 'REGISTRY_THROTTLED',
       only: ['gcr.io', 'shop.azurecr.io'],
     },
-    { name: 'fails', fault: { status: 500 }, code: 'REGISTRY_UNREACHABLE', tries: 2 },
-    { name: 'answers HTML', fault: { status: 200, body: '<p>' }, code: 'REGISTRY_UNREACHABLE' },
-    { name: 'answers a list', fault: { status: 200, body: '[]' }, code: 'REGISTRY_UNREACHABLE' },
-    { name: 'answers nothing', fault: { status: 200, body: '{}' }, code: 'REGISTRY_UNREACHABLE' },
+    { name: 'fails', error: { status: 500 }, code: 'REGISTRY_UNREACHABLE', tries: 2 },
+    { name: 'answers HTML', error: { status: 200, body: '<p>' }, code: 'REGISTRY_UNREACHABLE' },
+    { name: 'answers a list', error: { status: 200, body: '[]' }, code: 'REGISTRY_UNREACHABLE' },
+    { name: 'answers nothing', error: { status: 200, body: '{}' }, code: 'REGISTRY_UNREACHABLE' },
     {
       name: 'answers null',
-      fault: { status: 200, body: '{"access_token":null,"authorizationData":null}' },
+      error: { status: 200, body: '{"access_token":null,"authorizationData":null}' },
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'gives what cannot stand in a header',
-      fault: {
+      error: {
         status: 200,
         body: '{"access_token":"a\\r\\nb: c","authorizationData":[{"authorizationToken":"_","expiresAt":1}]}',
       },
@@ -301,23 +301,23 @@ describe('a provider that gives no login', () => {
     },
     {
       name: 'redirects',
-      fault: { kind: 'redirect', to: 'https://evil.example/' },
+      error: { kind: 'redirect', to: 'https://evil.example/' },
       code: 'REGISTRY_UNREACHABLE',
     },
     {
       name: 'cuts the connection',
-      fault: { kind: 'down' },
+      error: { kind: 'down' },
       code: 'REGISTRY_UNREACHABLE',
       tries: 2,
     },
-    { name: 'never ends', fault: { kind: 'endless' }, code: 'REGISTRY_UNAUTHORIZED' },
+    { name: 'never ends', error: { kind: 'endless' }, code: 'REGISTRY_UNAUTHORIZED' },
   ])('because it $name: the registry is not asked without one', async (row) => {
-    const { fault, code, tries, only = [ECR, 'gcr.io', 'shop.azurecr.io'] } = row
+    const { error, code, tries, only = [ECR, 'gcr.io', 'shop.azurecr.io'] } = row
     for (const { host, entry, auth } of REGISTRIES) {
       if (!only.includes(host)) continue
       const internet = await startInternet()
       const registry = await internet.registry(host, auth(internet.clouds.logins))
-      internet.clouds.faults.add({ kind: 'status', ...fault } as never)
+      internet.clouds.errors.add({ kind: 'status', ...error } as never)
       const told = await pull(internet.client({ credentials: [entry] }), host)
       expect(`${host} ${told}`).toContain(` ${code}: `)
       expect(registry.requests).toEqual([])
@@ -462,14 +462,14 @@ describe('ECR Public', () => {
   const denied = { status: 400, body: '{"__type":"AccessDeniedException"}' }
 
   test.each([
-    { name: 'the role lacks the rights', fault: denied, reason: 'AccessDeniedException' },
-    { name: 'its API fails', fault: { status: 503 }, reason: 'answered 503' },
+    { name: 'the role lacks the rights', error: denied, reason: 'AccessDeniedException' },
+    { name: 'its API fails', error: { status: 503 }, reason: 'answered 503' },
     { name: 'there are no AWS credentials', env: { SEAL: ENV.SEAL }, reason: 'no AWS credentials' },
-  ])('is read anonymously when $name, which is logged once', async ({ fault, env, reason }) => {
+  ])('is read anonymously when $name, which is logged once', async ({ error, env, reason }) => {
     const internet = await startInternet()
     hideAwsCredentials()
     await internet.registry(host, { kind: 'bearer', username: 'AWS', anonymousPull: true })
-    if (fault) internet.clouds.faults.add({ kind: 'status', ...fault })
+    if (error) internet.clouds.errors.add({ kind: 'status', ...error })
     const lines: object[] = []
     const platform = { log: (line: object) => lines.push(line) }
     const client = internet.client({ credentials: [AMAZON] }, { env: env ?? ENV, platform })
@@ -484,7 +484,7 @@ describe('ECR Public', () => {
     const internet = await startInternet()
     const password = internet.clouds.logins.ecr
     await internet.registry(host, { kind: 'bearer', username: 'AWS', password })
-    internet.clouds.faults.add({ kind: 'status', ...denied }, { times: 1 })
+    internet.clouds.errors.add({ kind: 'status', ...denied }, { times: 1 })
     const client = internet.client({ credentials: [AMAZON] })
     expect(await pull(client, host)).toMatch(/^REGISTRY_UNAUTHORIZED: token service/)
     internet.clock.now += LOGIN_REFUSAL_TTL_MS
@@ -726,9 +726,9 @@ describe('a secret', () => {
       `https://evil.example/?${host}`,
       'https://169.254.169.254/token',
     ]) {
-      registry.faults.clear()
+      registry.errors.clear()
       const headers = { 'www-authenticate': `Bearer realm="${realm}",service="s"` }
-      registry.faults.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+      registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), host)
       expect(`${realm} ${told}`).toMatch(/ REGISTRY_(UNAUTHORIZED|FORBIDDEN_ADDRESS): /)
     }
@@ -745,11 +745,11 @@ describe('a secret', () => {
     const to = 'https://evil.example/v2/app/manifests/v1'
     const client = internet.client({ credentials: ALL })
     expect(await pull(client, host)).toBe('ok')
-    registry.faults.add({ kind: 'redirect', to }, { on: /\/v2\// })
+    registry.errors.add({ kind: 'redirect', to }, { on: /\/v2\// })
     expect(await pull(client, host)).toBe('ok')
-    registry.faults.clear()
+    registry.errors.clear()
     registry.revokeTokens()
-    registry.faults.add({ kind: 'redirect', to }, { on: /\/token/ })
+    registry.errors.add({ kind: 'redirect', to }, { on: /\/token/ })
     await pull(client, host)
     const secrets = [...secretsOf(internet), 'Bearer', 'Basic']
     for (const { headers, url, body } of evil.requests) {
@@ -763,10 +763,10 @@ describe('a secret', () => {
     const internet = await startInternet()
     const registry = await internet.registry('shop.azurecr.io')
     for (const challenge of ['Basic realm="x"', 'Digest realm="x"', 'Negotiate', '']) {
-      registry.faults.clear()
+      registry.errors.clear()
       registry.requests.length = 0
       const headers = { 'www-authenticate': challenge }
-      registry.faults.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+      registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), 'shop.azurecr.io')
       expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: /)
       expect(registry.requests.map(({ headers: sent }) => sent.authorization)).toEqual([undefined])
@@ -778,7 +778,7 @@ describe('a secret', () => {
     const registry = await internet.registry('gcr.io')
     const challenge = 'Basic realm="x", Bearer realm="https://evil.example/token"'
     const headers = { 'www-authenticate': challenge }
-    registry.faults.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+    registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
     const told = await pull(internet.client({ credentials: ALL }), 'gcr.io')
     expect(told).toMatch(
       /its token service is at evil.example, where its credential does not belong;/,

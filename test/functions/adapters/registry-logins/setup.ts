@@ -154,7 +154,7 @@ function isCloud({ host, pathname }: URL): boolean {
   )
 }
 
-/** What comes of one pull of `app:v1`: `ok`, or the code and message of the fault. */
+/** What comes of one pull of `app:v1`: `ok`, or the code and message of the error. */
 export async function pull(
   registry: RegistryClient,
   host: string,

@@ -10,8 +10,8 @@ describe('an answers file', () => {
     ['a: {allowed: maybe}', [{ allowed: 'maybe' }]],
     ['{"a": {"delaySeconds": 2.0}}', [{ delaySeconds: 2 }]],
   ])('may say %s', (text, script) => {
-    const { scripts, faults } = readAnswers('f', text)
-    expect({ scripts, faults }).toEqual({ scripts: { a: script }, faults: [] })
+    const { scripts, errors } = readAnswers('f', text)
+    expect({ scripts, errors }).toEqual({ scripts: { a: script }, errors: [] })
   })
 
   test.each([
@@ -23,7 +23,7 @@ describe('an answers file', () => {
     ['a:\n  delaySeconds: 3s', 2, 'a number of seconds'],
     ['a:\n  http: {code: 500}', 2, 'status, headers and body'],
   ])('may not say %j', (text, line, message) => {
-    expect(readAnswers('f', text).faults).toMatchObject([
+    expect(readAnswers('f', text).errors).toMatchObject([
       { message: expect.stringContaining(message), place: { line } },
     ])
   })

@@ -23,8 +23,8 @@ describe('reading objects', () => {
     ['JSON objects in a row', `${json('a')}\n\n${json('b')}\n`, ['a:1', 'b:3']],
     ['JSON objects as YAML documents', `${json('a')}\n---\n${json('b')}`, ['a:1', 'b:3']],
   ])('finds names and lines in %s', (_, text, expected) => {
-    const { objects, faults } = readObjects('f', text)
-    expect(faults).toEqual([])
+    const { objects, errors } = readObjects('f', text)
+    expect(errors).toEqual([])
     expect(
       objects.map(({ object, locate }) => `${nameOf(object)}:${locate?.('metadata.name').line}`),
     ).toEqual(expected)
@@ -58,7 +58,7 @@ describe('reading objects', () => {
   ])('refuses %s at its line', (_, text, line, message) => {
     expect(readObjects('f', text)).toMatchObject({
       objects: [],
-      faults: [{ message: expect.stringContaining(message), place: { line } }],
+      errors: [{ message: expect.stringContaining(message), place: { line } }],
     })
   })
 })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { scriptedAnswerer } from '#shared/apiserver/answers/scripted.ts'
+import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/apiserver/input/options.ts'
@@ -22,9 +22,9 @@ const read = (...objects: object[]) => readObjects('f', yamlOf(...objects)).obje
 /** Submits to a cluster whose one webhook allows everything, and keeps what it was asked. */
 async function submit(manifests: object[], { cluster = [], ...settings }: Settings = {}) {
   const seen: JsonObject[] = []
-  const allow = scriptedAnswerer({ '*': [{}] })
+  const allow = createScriptedClient({ '*': [{}] })
   const spy = read(webhooks('Validating', { name: 'spy.example.com', resources: ['*/*'] }))
-  const { simulations, faults } = await simulate(
+  const { simulations, errors } = await simulate(
     { manifests: read(...manifests), cluster: [...spy, ...cluster], ...settings },
     {
       startedAt: 60_000,
@@ -36,7 +36,7 @@ async function submit(manifests: object[], { cluster = [], ...settings }: Settin
     },
   )
   const outcomes = simulations.map(({ title, result }) => result.status.message || title)
-  return { simulations, faults, seen, outcomes }
+  return { simulations, errors, seen, outcomes }
 }
 
 const settings = (data: object) => manifest('v1', 'ConfigMap', 'settings', { data })
@@ -109,8 +109,8 @@ describe('the request of a manifest', () => {
       { oldObject: POD, options: { gracePeriodSeconds: 0 } },
     ],
   ])('%s', async (_, object, input, expected) => {
-    const { seen, faults, simulations } = await submit([object], input)
-    expect([faults, simulations[0]?.result.status.message]).toEqual([[], ''])
+    const { seen, errors, simulations } = await submit([object], input)
+    expect([errors, simulations[0]?.result.status.message]).toEqual([[], ''])
     expect(seen[0]).toMatchObject(expected)
   })
 
@@ -146,7 +146,7 @@ describe('the request of a manifest', () => {
   ])('is not sent: %s', async (message, object, input) => {
     expect(await submit([object], input)).toMatchObject({
       simulations: [],
-      faults: [{ message: expect.stringContaining(message), place: { file: 'f' } }],
+      errors: [{ message: expect.stringContaining(message), place: { file: 'f' } }],
     })
   })
 })
@@ -191,12 +191,12 @@ describe('earlier manifests', () => {
     ['a LimitRange counts', [namespace, limits, POD], {}, 'maximum cpu usage per Pod'],
     ['an object that comes twice is updated', [namespace, namespace], {}, 'UPDATE Namespace shop'],
   ])('%s', async (_, manifests, input, last) => {
-    const { outcomes, faults } = await submit(manifests, {
+    const { outcomes, errors } = await submit(manifests, {
       isComplete: true,
       namespace: 'shop',
       ...input,
     })
-    expect([faults, outcomes.at(-1)]).toEqual([[], expect.stringContaining(last)])
+    expect([errors, outcomes.at(-1)]).toEqual([[], expect.stringContaining(last)])
   })
 })
 

@@ -95,5 +95,5 @@ test('a fault points into its expression, past the white space that is trimmed',
   const text = JSON.stringify(validating(conditions('  true && typo'))[0])
   const loaded = await loadChain(readObjects('guard.json', text))
   const place = { file: 'guard.json', line: 1, column: text.indexOf('typo') + 1 }
-  expect(loaded).toMatchObject({ faults: [{ place }] })
+  expect(loaded).toMatchObject({ errors: [{ place }] })
 })

@@ -16,7 +16,7 @@ function programOf(checked: CheckedExpression) {
 }
 
 function named(name: string, result: CompileResult): NamedProgram {
-  if (!result.ok) return { name, program: { fault: result.issues[0]?.message ?? '' } }
+  if (!result.ok) return { name, program: { error: result.issues[0]?.message ?? '' } }
   return { name, program: programOf(result.checked) }
 }
 

@@ -11,8 +11,8 @@ test.each([
       variables: [{ name: 'count', expression: `verifyImageSignatures('a', [attestors.release])` }],
       attestors: [keyAttestor('release'), keyAttestor('other', { expression })],
     })
-    const { faults } = await load([document])
-    expect(faults).toMatchObject([
+    const { errors } = await load([document])
+    expect(errors).toMatchObject([
       { code: 'POLICY_UNSUPPORTED', path: 'spec.attestors[1].cosign.key.expression' },
     ])
   },

@@ -443,13 +443,13 @@ describe('every expression of a policy', () => {
         matchConditions: [{ name: 'a', expression }],
       },
     })
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument(CREATED),
       exception('labels', reading),
       exception('lists', 'object.spec.containers.exists(c, c.image == "a")'),
       exception('ticket', 'object.metadata.?annotations[?"a.image-policy.k8s.io/b"].hasValue()'),
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     const needs = (counting?: string[]) =>
       reviewNeeds(policies[0]!, counting && new Set(counting)).needs
     const at = (name: string) => `exception shop/${name}: spec.matchConditions[0].expression`
@@ -474,11 +474,11 @@ test('what exceptions tell expressions depends on what their conditions do', asy
     },
   }
   const expression = `!('x' in exceptions.allowedValues)`
-  const { policies, faults } = await load([
+  const { policies, errors } = await load([
     policyDocument({ ...CREATED, validations: [{ expression }] }),
     exception,
   ])
-  expect(faults).toEqual([])
+  expect(errors).toEqual([])
   const path = 'spec.validations[0].expression'
   expect(reviewNeeds(policies[0]!).needs).toEqual([{ path, what: LISTS }])
   expect(reviewNeeds(policies[0]!, new Set()).needs).toEqual([])

@@ -47,8 +47,8 @@ const at = (field: string) => `spec.attestors[0].cosign${field === '' ? '' : `.$
 
 /** The only attestor of a policy that must load. */
 async function attestorOf(cosign: object, options = CONFIG, annotations?: Record<string, string>) {
-  const { policies, faults } = await load([documentOf(cosign, annotations)], options)
-  expect(said(faults)).toEqual([])
+  const { policies, errors } = await load([documentOf(cosign, annotations)], options)
+  expect(said(errors)).toEqual([])
   return policies[0]?.attestors[0]
 }
 
@@ -231,10 +231,10 @@ describe('attestations that count as signatures', () => {
       says: 'Too many: 21: must have at most 20 items',
     },
   ])('are no $value', async ({ value, says }) => {
-    const { policies, faults } = await load([documentOf(cosign, { [NAME]: value })], CONFIG)
+    const { policies, errors } = await load([documentOf(cosign, { [NAME]: value })], CONFIG)
     expect(policies).toEqual([])
     const path = `metadata.annotations["${NAME}"]`
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', path, message: says }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message: says }])
   })
 })
 
@@ -371,9 +371,9 @@ describe('what is wrong with an attestor', () => {
       says: 'Invalid value: "integer": must be of type string',
     },
   ])('$path: $says', async ({ cosign, path, says, options = CONFIG }) => {
-    const { policies, faults } = await load([documentOf(cosign)], options)
+    const { policies, errors } = await load([documentOf(cosign)], options)
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', path: at(path), message: says }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path: at(path), message: says }])
   })
 })
 
@@ -435,8 +435,8 @@ describe('an operator is told', () => {
       says: 'the trusted root is that of trustedRoot.value, so that this is not used',
     },
   ])('$name', async ({ cosign, path, says }) => {
-    const { faults, warnings } = await load([documentOf(cosign)], CONFIG)
-    expect(said(faults)).toEqual([])
+    const { errors, warnings } = await load([documentOf(cosign)], CONFIG)
+    expect(said(errors)).toEqual([])
     expect(said(warnings)).toContainEqual({ code: 'POLICY_NOTE', path: at(path), message: says })
   })
 })

@@ -31,8 +31,8 @@ const NAMESPACED_REF = [{ kind: 'NamespacedImageValidatingPolicy', name: 'must-s
 const QUIET: LoadOptions = { now: NOW, exceptions: { namespaces: ['*'] } }
 
 async function attached(documents: object[], options: LoadOptions = QUIET) {
-  const { policies, faults, warnings } = await load(documents, options)
-  expect(said(faults)).toEqual([])
+  const { policies, errors, warnings } = await load(documents, options)
+  expect(said(errors)).toEqual([])
   const names = (policy: CompiledPolicy) => policy.exceptions.map(({ name }) => name)
   return { policies, names: policies.map(names), warnings: said(warnings) }
 }
@@ -248,11 +248,11 @@ describe('whom an exception reaches', () => {
   })
 
   test('nothing is said of a policy that has a fault of its own', async () => {
-    const { faults, warnings } = await load(
+    const { errors, warnings } = await load(
       [exceptionDocument(), policyDocument({ validations: 7 })],
       QUIET,
     )
-    expect(faults).toHaveLength(1)
+    expect(errors).toHaveLength(1)
     expect(warnings).toEqual([])
   })
 })
@@ -319,9 +319,9 @@ describe('an exception that is wrong', () => {
       message: 'Required value: a PolicyException belongs to a namespace',
     },
   ])('$path: $message', async ({ spec, metadata, path, message }) => {
-    const { policies, faults } = await load([exceptionDocument(spec, metadata), policyDocument()])
+    const { policies, errors } = await load([exceptionDocument(spec, metadata), policyDocument()])
     expect(policies.flatMap(({ exceptions }) => exceptions)).toEqual([])
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', path, message }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])
   })
 
   test.each([
@@ -331,8 +331,8 @@ describe('an exception that is wrong', () => {
     ['1', 'must evaluate to bool but got int'],
   ])('sees what the request has, and is a condition: %s', async (expression, message) => {
     const conditions = { matchConditions: [{ name: 'a', expression }] }
-    const { faults } = await load([exceptionDocument(conditions), policyDocument()])
-    expect(faults).toMatchObject([
+    const { errors } = await load([exceptionDocument(conditions), policyDocument()])
+    expect(errors).toMatchObject([
       {
         code: 'CEL_CHECK',
         path: 'spec.matchConditions[0].expression',
@@ -343,10 +343,10 @@ describe('an exception that is wrong', () => {
 
   test('is refused when it is about files, where none are evaluated', async () => {
     const document = exceptionDocument({ evaluationMode: 'JSON' })
-    expect(said((await load([document, policyDocument()])).faults)).toMatchObject([
+    expect(said((await load([document, policyDocument()])).errors)).toMatchObject([
       { code: 'POLICY_UNSUPPORTED', path: 'spec.evaluationMode' },
     ])
-    expect((await load([document, policyDocument()], { jsonMode: true })).faults).toEqual([])
+    expect((await load([document, policyDocument()], { jsonMode: true })).errors).toEqual([])
   })
 
   test('twice in one namespace names both places', async () => {
@@ -356,7 +356,7 @@ describe('an exception that is wrong', () => {
       exceptionDocument(),
       policyDocument(),
     ]
-    expect(said((await load(documents)).faults)).toEqual([
+    expect(said((await load(documents)).errors)).toEqual([
       {
         code: 'POLICY_INVALID',
         path: 'metadata.name',
@@ -375,11 +375,11 @@ test('no value in an exception makes loading throw, and what has a fault exempts
   const field = fc.constantFrom(...fields, 'expiresAt', 'evaluationMode', 'properties', 'other')
   await fc.assert(
     fc.asyncProperty(field, value, async (name, odd) => {
-      const { policies, faults } = await load([
+      const { policies, errors } = await load([
         exceptionDocument({ [name]: odd }),
         policyDocument(),
       ])
-      if (faults.length > 0) expect(policies[0]?.exceptions).toEqual([])
+      if (errors.length > 0) expect(policies[0]?.exceptions).toEqual([])
     }),
     { numRuns: 300 },
   )

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MAX_POLICY_BYTES } from '#shared/limits/documents.ts'
-import { MAX_FAULTS, MAX_LISTED_FAULTS } from '#shared/limits/review.ts'
+import { MAX_ERRORS, MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { keyAttestor, listed, load, PEM, policyDocument, said } from '../documents.ts'
 
@@ -76,9 +76,9 @@ spec:
   credentials:
     secrets: a
 `
-    const { policies, faults } = await yaml(text)
+    const { policies, errors } = await yaml(text)
     expect(policies).toEqual([])
-    expect(listed(faults)).toEqual([
+    expect(listed(errors)).toEqual([
       'a.yaml:4:9 POLICY_INVALID metadata.name: Invalid value: "Bad": must be a DNS-1123 subdomain',
       'a.yaml:6:29 POLICY_INVALID spec.validationActions[1]: Unsupported value: "test": supported values: "Deny", "Audit", "Warn"',
       'a.yaml:9:9 POLICY_INVALID spec.matchConstraints.resourceRules[0].apiVersions: Required value',
@@ -97,8 +97,8 @@ spec:
 
   test('reads several documents of a file and says which line each begins at', async () => {
     const second = GOOD.replace('name: good', 'name: second')
-    const { policies, faults } = await yaml(`---\n${GOOD}---\n# nothing here\n---\n${second}`)
-    expect(faults).toEqual([])
+    const { policies, errors } = await yaml(`---\n${GOOD}---\n# nothing here\n---\n${second}`)
+    expect(errors).toEqual([])
     expect(policies.map(({ name, source }) => ({ name, source }))).toEqual([
       { name: 'good', source: 'a.yaml:3' },
       { name: 'second', source: 'a.yaml:32' },
@@ -106,8 +106,8 @@ spec:
   })
 
   test('reads JSON', async () => {
-    const { policies, faults } = await yaml(JSON.stringify(policyDocument(), null, '\t'), 'a.json')
-    expect(faults).toEqual([])
+    const { policies, errors } = await yaml(JSON.stringify(policyDocument(), null, '\t'), 'a.json')
+    expect(errors).toEqual([])
     expect(policies.map(({ name }) => name)).toEqual(['must-sign'])
   })
 
@@ -127,7 +127,7 @@ spec:
     'PolicyExceptionList',
   ])('expands a %s, and knows its items by index', async (kind) => {
     const bad = policyDocument({ failurePolicy: 'Open' }, 'bad')
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       {
         apiVersion: 'v1',
         kind,
@@ -136,7 +136,7 @@ spec:
       },
     ])
     expect(policies.map(({ name }) => name)).toEqual(['a'])
-    expect(said(faults)).toEqual([
+    expect(said(errors)).toEqual([
       {
         code: 'POLICY_INVALID',
         path: 'items[1].spec.failurePolicy',
@@ -158,11 +158,11 @@ spec:
 
   test('expands lists in lists', async () => {
     const list = (...items: unknown[]) => ({ apiVersion: 'v1', kind: 'List', items })
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       list(list(policyDocument({}, 'a'), list()), policyDocument({}, 'b'), list(7)),
     ])
     expect(policies.map(({ name }) => name)).toEqual(['a', 'b'])
-    expect(faults.map(({ path }) => path)).toEqual(['items[2].items[0]'])
+    expect(errors.map(({ path }) => path)).toEqual(['items[2].items[0]'])
   })
 
   test('two policies of one name are a fault that names both places', async () => {
@@ -170,25 +170,25 @@ spec:
       { name: 'one.yaml', text: GOOD },
       { name: 'two.yaml', text: `\n\n${GOOD}` },
     ]
-    const { policies, faults } = await loadPolicies(files)
+    const { policies, errors } = await loadPolicies(files)
     expect(policies.map(({ source }) => source)).toEqual(['one.yaml:2'])
-    expect(listed(faults)).toEqual([
+    expect(listed(errors)).toEqual([
       'two.yaml:7:9 POLICY_INVALID metadata.name: Duplicate value: "good": two.yaml:4 and one.yaml:2 define the same policy',
     ])
   })
 
   test('a fault in one document does not cost the others', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument({ images: 1 }, 'a'),
       policyDocument({}, 'b'),
     ])
     expect(policies.map(({ name }) => name)).toEqual(['b'])
-    expect(faults).toHaveLength(1)
+    expect(errors).toHaveLength(1)
   })
 
   test('nothing gives nothing', async () => {
-    expect(await loadPolicies([])).toEqual({ policies: [], faults: [], warnings: [] })
-    expect(await yaml('# only a comment\n')).toEqual({ policies: [], faults: [], warnings: [] })
+    expect(await loadPolicies([])).toEqual({ policies: [], errors: [], warnings: [] })
+    expect(await yaml('# only a comment\n')).toEqual({ policies: [], errors: [], warnings: [] })
   })
 })
 
@@ -198,21 +198,21 @@ describe('text that is not a document', () => {
     (_, i) => `l${i + 1}: &l${i + 1} [${`*l${i}, `.repeat(9)}]`,
   )
 
-  test.each<{ name: string; text: string; faults: string[] }>([
+  test.each<{ name: string; text: string; errors: string[] }>([
     {
       name: 'a scalar',
       text: 'hello',
-      faults: ['a.yaml:1:1 POLICY_INVALID : a document must be an object with apiVersion and kind'],
+      errors: ['a.yaml:1:1 POLICY_INVALID : a document must be an object with apiVersion and kind'],
     },
     {
       name: 'a list',
       text: '- a',
-      faults: ['a.yaml:1:1 POLICY_INVALID : a document must be an object with apiVersion and kind'],
+      errors: ['a.yaml:1:1 POLICY_INVALID : a document must be an object with apiVersion and kind'],
     },
     {
       name: 'an object that says nothing',
       text: 'a: b',
-      faults: [
+      errors: [
         'a.yaml:1:1 POLICY_INVALID apiVersion: Required value',
         'a.yaml:1:1 POLICY_INVALID kind: Required value',
       ],
@@ -220,12 +220,12 @@ describe('text that is not a document', () => {
     {
       name: 'a List without items',
       text: 'apiVersion: v1\nkind: List',
-      faults: ['a.yaml:1:1 POLICY_INVALID items: Required value: a List has items'],
+      errors: ['a.yaml:1:1 POLICY_INVALID items: Required value: a List has items'],
     },
     {
       name: 'a duplicate key',
       text: 'a: 1\nb:\n  c: 1\n  "c": 2\na: 2\n',
-      faults: [
+      errors: [
         'a.yaml:4:3 POLICY_INVALID : key "c" occurs twice',
         'a.yaml:5:1 POLICY_INVALID : key "a" occurs twice',
       ],
@@ -233,56 +233,56 @@ describe('text that is not a document', () => {
     {
       name: 'a duplicate key in JSON',
       text: '{"a": 1, "a": 2}',
-      faults: ['a.yaml:1:10 POLICY_INVALID : key "a" occurs twice'],
+      errors: ['a.yaml:1:10 POLICY_INVALID : key "a" occurs twice'],
     },
     {
       name: 'a key that is not a string',
       text: '? [a]\n: b\n',
-      faults: ['a.yaml:1:3 POLICY_INVALID : a key must be a string, a number or a boolean'],
+      errors: ['a.yaml:1:3 POLICY_INVALID : a key must be a string, a number or a boolean'],
     },
     {
       name: 'aliases without an anchor',
       text: 'a: *b\n',
-      faults: [
+      errors: [
         'a.yaml:1:4 POLICY_INVALID : this alias has no anchor before it: a value that starts with * must be quoted',
       ],
     },
     {
       name: 'an alias of itself',
       text: 'a: &a [*a]\n',
-      faults: [
+      errors: [
         'a.yaml:1:8 POLICY_INVALID : aliases form a cycle: this one is inside its own anchor',
       ],
     },
     {
       name: 'a billion laughs',
       text: `l0: &l0 [x]\n${laughs.join('\n')}\n`,
-      faults: ['a.yaml:3:10 POLICY_INVALID : more than 100 aliases expanded in one document'],
+      errors: ['a.yaml:3:10 POLICY_INVALID : more than 100 aliases expanded in one document'],
     },
     {
       name: 'a number that is none',
       text: 'a: .nan\n',
-      faults: ['a.yaml:1:4 POLICY_INVALID : .nan is not a JSON number'],
+      errors: ['a.yaml:1:4 POLICY_INVALID : .nan is not a JSON number'],
     },
     {
       name: 'a file that is too large',
       text: `a: "${'x'.repeat(MAX_POLICY_BYTES)}"`,
-      faults: [`a.yaml:0:0 POLICY_INVALID : the file is larger than ${MAX_POLICY_BYTES} bytes`],
+      errors: [`a.yaml:0:0 POLICY_INVALID : the file is larger than ${MAX_POLICY_BYTES} bytes`],
     },
     {
       name: 'a document with too many values',
       text: `a: [${'1,'.repeat(100_001)}]`,
-      faults: ['a.yaml:1:200001 POLICY_INVALID : more than 100000 values in one document'],
+      errors: ['a.yaml:1:200001 POLICY_INVALID : more than 100000 values in one document'],
     },
     {
       name: 'deep nesting',
       text: `a: ${'['.repeat(600)}${']'.repeat(600)}`,
-      faults: ['a.yaml:1:503 POLICY_INVALID : nested deeper than 500'],
+      errors: ['a.yaml:1:503 POLICY_INVALID : nested deeper than 500'],
     },
-  ])('$name', async ({ text, faults }) => {
+  ])('$name', async ({ text, errors }) => {
     const loaded = await yaml(text)
     expect(loaded.policies).toEqual([])
-    expect(listed(loaded.faults)).toEqual(faults)
+    expect(listed(loaded.errors)).toEqual(errors)
   })
 
   test.each([
@@ -291,28 +291,28 @@ describe('text that is not a document', () => {
     { name: 'an open bracket', text: 'a: [1\n', line: 2 },
     { name: 'an unknown tag', text: 'a: !secret x\n', line: 1 },
   ])('$name is a fault at its line', async ({ text, line }) => {
-    const { policies, faults } = await yaml(text)
+    const { policies, errors } = await yaml(text)
     expect(policies).toEqual([])
-    expect(faults[0]).toMatchObject({ code: 'POLICY_INVALID', file: 'a.yaml', line })
+    expect(errors[0]).toMatchObject({ code: 'POLICY_INVALID', file: 'a.yaml', line })
   })
 
   test('nesting beyond the parser is a fault, and a short list of them', async () => {
-    const { policies, faults } = await yaml('['.repeat(100_000))
+    const { policies, errors } = await yaml('['.repeat(100_000))
     expect(policies).toEqual([])
-    expect(faults.length).toBeGreaterThan(0)
-    expect(faults.length).toBeLessThanOrEqual(MAX_LISTED_FAULTS)
+    expect(errors.length).toBeGreaterThan(0)
+    expect(errors.length).toBeLessThanOrEqual(MAX_LISTED_ERRORS)
   })
 
   test('a document with endless faults has a list of a thousand', async () => {
     const images = Array.from({ length: 2000 }, () => ({}))
-    const { policies, faults } = await load([policyDocument({ images })])
+    const { policies, errors } = await load([policyDocument({ images })])
     expect(policies).toEqual([])
-    expect(faults).toHaveLength(MAX_FAULTS)
+    expect(errors).toHaveLength(MAX_ERRORS)
   })
 
   test('a key cannot reach a prototype', async () => {
-    const { faults } = await yaml(`${GOOD}  __proto__:\n    polluted: true\n  constructor: 1\n`)
-    expect(said(faults)).toEqual([
+    const { errors } = await yaml(`${GOOD}  __proto__:\n    polluted: true\n  constructor: 1\n`)
+    expect(said(errors)).toEqual([
       { code: 'POLICY_INVALID', path: 'spec.__proto__', message: 'unknown field "__proto__"' },
       { code: 'POLICY_INVALID', path: 'spec.constructor', message: 'unknown field "constructor"' },
     ])
@@ -333,9 +333,9 @@ describe('text that is not a document', () => {
       expression: true
   matchConstraints:`,
     )
-    const { policies, faults } = await yaml(text)
+    const { policies, errors } = await yaml(text)
     expect(policies).toEqual([])
-    expect(listed(faults)).toEqual([
+    expect(listed(errors)).toEqual([
       'a.yaml:14:13 POLICY_INVALID spec.matchConditions[0].name: Invalid value: "boolean": must be of type string',
       'a.yaml:15:19 POLICY_INVALID spec.matchConditions[0].expression: Invalid value: "boolean": must be of type string',
     ])
@@ -352,7 +352,7 @@ describe('text that is not a document', () => {
 
   test('what a merge key brings has its place where it was written', async () => {
     const text = GOOD.replace('spec:', 'x: &x\n  failurePolicy: Open\nspec:\n  <<: *x')
-    expect(listed((await yaml(text)).faults)).toEqual([
+    expect(listed((await yaml(text)).errors)).toEqual([
       'a.yaml:6:1 POLICY_INVALID x: unknown field "x"',
       'a.yaml:7:18 POLICY_INVALID spec.failurePolicy: Unsupported value: "Open": supported values: "Ignore", "Fail"',
     ])
@@ -366,8 +366,8 @@ describe('text that is not a document', () => {
       '  attestors:',
       "    excludeResourceRules:\n      - apiGroups: ['']\n        apiVersions: [v1]\n        operations: *ops\n        resources: [pods]\n        resourceNames: [a]\n  attestors:",
     )
-    const { policies, faults } = await yaml(text)
-    expect(faults).toEqual([])
+    const { policies, errors } = await yaml(text)
+    expect(errors).toEqual([])
     expect(policies[0]?.matchConstraints.excludeResourceRules[0]?.operations).toEqual([
       'CREATE',
       'UPDATE',
@@ -395,8 +395,8 @@ describe('text that is not a document', () => {
       fc.asyncProperty(
         fc.array(fc.oneof(pieces, fc.string()), { maxLength: 12 }),
         async (lines) => {
-          const { policies, faults } = await yaml(lines.join('\n'))
-          for (const fault of faults) expect(fault.line >= 0 && fault.column >= 0).toBe(true)
+          const { policies, errors } = await yaml(lines.join('\n'))
+          for (const error of errors) expect(error.line >= 0 && error.column >= 0).toBe(true)
           expect(policies).toEqual([])
         },
       ),
@@ -501,7 +501,7 @@ describe('expressions', () => {
       spec: { validations: [{ expression: '!has(attestors.nobody)' }] },
     },
   ])('$name', async ({ spec }) => {
-    expect((await load([policyDocument(spec)])).faults).toEqual([])
+    expect((await load([policyDocument(spec)])).errors).toEqual([])
   })
 
   const at = (path: string, code: string, message: string) => [{ path, code, message }]
@@ -745,19 +745,19 @@ describe('expressions', () => {
       is: at(EXPRESSION, 'CEL_CHECK', 'attestor "ci" is not declared in spec.attestors'),
     },
   ])('$name', async ({ spec, is }) => {
-    const { policies, faults } = await load([policyDocument(spec)])
+    const { policies, errors } = await load([policyDocument(spec)])
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual(is)
+    expect(said(errors)).toEqual(is)
   })
 
   test.each([
     { name: 'a constant that cannot be converted', expression: 'int("x") == 1' },
     { name: 'a pattern that is none', expression: '"a".matches("(")' },
   ])('$name is found when the policy loads', async ({ expression }) => {
-    const { policies, faults } = await load([policyDocument(validation(expression))])
+    const { policies, errors } = await load([policyDocument(validation(expression))])
     expect(policies).toEqual([])
-    expect(faults.map(({ path }) => path)).toEqual([EXPRESSION])
-    expect(faults[0]?.code).toMatch(/^CEL_/)
+    expect(errors.map(({ path }) => path)).toEqual([EXPRESSION])
+    expect(errors[0]?.code).toMatch(/^CEL_/)
   })
 })
 
@@ -882,21 +882,21 @@ describe('notes', () => {
       notes: [DEBUG],
     },
   ])('$name', async ({ spec, notes }) => {
-    const { policies, faults, warnings } = await load([policyDocument(spec)])
-    expect(faults).toEqual([])
+    const { policies, errors, warnings } = await load([policyDocument(spec)])
+    expect(errors).toEqual([])
     expect(policies.filter(({ autogen }) => autogen === undefined)).toHaveLength(1)
     expect(warnings.map(({ message }) => message).sort()).toEqual([...notes].sort())
     for (const { code } of warnings) expect(code).toBe('POLICY_NOTE')
   })
 
   test('a policy that is switched off at admission is left out, and that is said', async () => {
-    const { policies, faults, warnings } = await load([
+    const { policies, errors, warnings } = await load([
       policyDocument({
         evaluation: { admission: { enabled: false }, background: { enabled: true } },
       }),
     ])
     expect(policies).toEqual([])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(said(warnings)).toEqual([
       {
         code: 'POLICY_NOTE',

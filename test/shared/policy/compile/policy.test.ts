@@ -21,8 +21,8 @@ describe('a policy about Pods stands for their controllers as well', () => {
     { expression: 'request.object != null && has(request.object.spec)', told: undefined },
     { expression: 'request.operation == "CREATE"', told: undefined },
   ])('$expression: what is not rewritten for them is noted', async ({ expression, told }) => {
-    const { warnings, faults } = await load([podPolicy({ validations: [{ expression }] })])
-    expect(said(faults)).toEqual([])
+    const { warnings, errors } = await load([podPolicy({ validations: [{ expression }] })])
+    expect(said(errors)).toEqual([])
     const notes = said(warnings).filter(({ path }) => path === 'spec.validations[0].expression')
     expect(notes.map(({ message }) => message)).toEqual(
       told === undefined
@@ -36,13 +36,13 @@ describe('a policy about Pods stands for their controllers as well', () => {
   })
 
   test('as policies of the same key, each with its own rules, expressions and hash', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       podPolicy({
         matchConditions: [{ name: 'a', expression: 'has(object.metadata.labels)' }],
         validations: [{ expression: 'object.spec.x == 1', message: 'object.spec is wrong' }],
       }),
     ])
-    expect(said(faults)).toEqual([])
+    expect(said(errors)).toEqual([])
     expect(
       policies.map(({ name, autogen, matchConstraints, matchConditions, validations }) => ({
         name,
@@ -118,8 +118,8 @@ describe('a policy about Pods stands for their controllers as well', () => {
 
   test('keys of attestors are told once, not for each variant', async () => {
     const attestors = [keyAttestor('release', { data: 'no key' })]
-    const { faults } = await load([podPolicy({ attestors })])
-    expect(faults).toHaveLength(1)
+    const { errors } = await load([podPolicy({ attestors })])
+    expect(errors).toHaveLength(1)
   })
 
   test('what does not compile for a controller is told where it was written', async () => {
@@ -128,10 +128,10 @@ describe('a policy about Pods stands for their controllers as well', () => {
     const text = JSON.stringify(
       podPolicy({ ...controllers('jobs', 'cronjobs'), ...selecting(depth) }),
     )
-    const { policies, faults } = await loadPolicies([{ name: 'a.json', text }])
+    const { policies, errors } = await loadPolicies([{ name: 'a.json', text }])
     expect(policies).toEqual([])
     expect(
-      faults.map(({ path, line, column, message }) => ({ path, line, column, message })),
+      errors.map(({ path, line, column, message }) => ({ path, line, column, message })),
     ).toEqual(
       ['jobs', 'cronjobs'].map((names) => ({
         path: 'spec.validations[0].expression',
@@ -153,8 +153,8 @@ describe('a policy about Pods stands for their controllers as well', () => {
     let [right, wrong] = [1, 2000]
     while (wrong - right > 1) {
       const middle = Math.floor((right + wrong) / 2)
-      const { faults } = await load([podPolicy({ ...controllers(), ...selecting(middle) })])
-      if (faults.length === 0) right = middle
+      const { errors } = await load([podPolicy({ ...controllers(), ...selecting(middle) })])
+      if (errors.length === 0) right = middle
       else wrong = middle
     }
     return right

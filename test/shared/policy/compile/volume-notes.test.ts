@@ -25,8 +25,8 @@ const VOLUMES = extracting(IMAGE_VOLUMES)
 const MISSING = /^spec\.validations: image volumes are not checked, .* to spec\.images, and check/
 
 async function notesOn(spec: object): Promise<string[]> {
-  const { faults, warnings } = await load([policyDocument({ ...CONTAINERS, ...spec })])
-  expect(faults).toEqual([])
+  const { errors, warnings } = await load([policyDocument({ ...CONTAINERS, ...spec })])
+  expect(errors).toEqual([])
   return warnings
     .map(({ path, message }) => `${path}: ${message}`)
     .filter((note) => note.includes('volume'))

@@ -135,9 +135,9 @@ describe('spec.attestations', () => {
       message: 'Invalid value: "object": must be of type array',
     },
   ])('with $name is a fault', async ({ attestations, path, message }) => {
-    const { policies, faults } = await load([policyDocument({ attestations })])
+    const { policies, errors } = await load([policyDocument({ attestations })])
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', path, message }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])
   })
 })
 
@@ -156,8 +156,8 @@ describe('the functions about attestations', () => {
     'images.containers.all(i, attestations.all(a, verifyAttestationSignatures(i, a, []) == 0))',
     'has(attestations.other)',
   ])('check: %s', async (expression) => {
-    const { faults } = await load([policyDocument(spec(expression))])
-    expect(faults).toEqual([])
+    const { errors } = await load([policyDocument(spec(expression))])
+    expect(errors).toEqual([])
   })
 
   test.each([
@@ -178,8 +178,8 @@ describe('the functions about attestations', () => {
       message: /must evaluate to bool|got int/,
     },
   ])('do not check: $expression', async ({ expression, message }) => {
-    const { faults } = await load([policyDocument(spec(expression))])
-    expect(said(faults)).toEqual([
+    const { errors } = await load([policyDocument(spec(expression))])
+    expect(said(errors)).toEqual([
       { code: 'CEL_CHECK', path: EXPRESSION, message: expect.stringMatching(message) },
     ])
   })
@@ -188,8 +188,8 @@ describe('the functions about attestations', () => {
     const matchConditions = [
       { name: 'a', expression: 'verifyAttestationSignatures("a", "sbom", []) > 0' },
     ]
-    const { faults } = await load([policyDocument({ ...spec('true'), matchConditions })])
-    expect(said(faults)[0]).toMatchObject({
+    const { errors } = await load([policyDocument({ ...spec('true'), matchConditions })])
+    expect(said(errors)[0]).toMatchObject({
       code: 'CEL_CHECK',
       path: 'spec.matchConditions[0].expression',
     })

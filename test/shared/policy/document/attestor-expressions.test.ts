@@ -25,8 +25,8 @@ const at = (field: string) => `spec.attestors[0].cosign.${field}`
 /** The only attestor of a policy that must load, and its notes. */
 async function unresolved(entry: object, spec: object = {}) {
   const document = policyDocument({ attestors: [{ name: 'a', ...entry }], ...spec })
-  const { policies, faults, warnings } = await load([document], { trustedRoot: () => ROOT })
-  expect(said(faults)).toEqual([])
+  const { policies, errors, warnings } = await load([document], { trustedRoot: () => ROOT })
+  expect(said(errors)).toEqual([])
   const attestor = policies[0]?.attestors[0]
   if (attestor?.kind !== 'unresolved') throw new Error('it is no unresolved attestor')
   return { attestor, warnings: said(warnings), hash: policies[0]?.hash }
@@ -242,15 +242,15 @@ describe('what cannot be meant is refused when the policy loads', () => {
       },
     },
   ])('$name', async ({ cosign, is }) => {
-    const { policies, faults } = await load([policyDocument(attestors(cosign))], {
+    const { policies, errors } = await load([policyDocument(attestors(cosign))], {
       trustedRoot: () => ROOT,
     })
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', ...is }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', ...is }])
   })
 
   test('an attestor that depends on others through a variable of a variable', async () => {
-    const { faults } = await load([
+    const { errors } = await load([
       policyDocument({
         variables: [
           { name: 'count', expression: 'verifyImageSignatures("a", [attestors.a0])' },
@@ -264,7 +264,7 @@ describe('what cannot be meant is refused when the policy loads', () => {
         ),
       }),
     ])
-    expect(said(faults).map(({ code, path }) => [code, path])).toEqual([
+    expect(said(errors).map(({ code, path }) => [code, path])).toEqual([
       ['POLICY_UNSUPPORTED', 'spec.attestors[1].cosign.key.expression'],
     ])
   })
@@ -276,8 +276,8 @@ describe('what cannot be meant is refused when the policy loads', () => {
       of: 'tsaCerts',
     },
   ])('notary.$of beside an expression', async ({ notary, of }) => {
-    const { faults } = await load([policyDocument({ attestors: [{ name: 'a', notary }] })])
-    expect(said(faults)).toEqual([
+    const { errors } = await load([policyDocument({ attestors: [{ name: 'a', notary }] })])
+    expect(said(errors)).toEqual([
       {
         code: 'POLICY_INVALID',
         path: 'spec.attestors[0].notary',
@@ -321,8 +321,8 @@ describe('the hash of a policy', () => {
     const document = policyDocument(
       attestors({ key: { expression }, tuf: {}, ctlog: { insecureIgnoreTlog: false } }),
     )
-    const { policies, faults } = await load([document], { trustedRoot: () => root })
-    expect(faults).toEqual([])
+    const { policies, errors } = await load([document], { trustedRoot: () => root })
+    expect(errors).toEqual([])
     return policies[0]?.hash
   }
   const OTHER = JSON.stringify(new SigstoreWorld().trustedRoot())
@@ -341,7 +341,7 @@ describe('the hash of a policy', () => {
 
 describe('policies that are made of it', () => {
   test('expressions are those of the Pod in a controller', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument({
         matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] },
         ...attestors(
@@ -358,7 +358,7 @@ describe('policies that are made of it', () => {
         ),
       }),
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     const sources = policies.map(({ autogen, attestors: all }) => [
       autogen,
       ...all.flatMap((each) =>

@@ -13,10 +13,10 @@ const KNOWN = {
 async function load(credentials: unknown, registries?: typeof KNOWN | { plainHttp: string[] }) {
   const text = JSON.stringify(policyDocument({ credentials }))
   const known = registries === undefined ? {} : { registries: { ...KNOWN, ...registries } }
-  const { policies, faults } = await loadPolicies([{ name: 'a.json', text }], known)
+  const { policies, errors } = await loadPolicies([{ name: 'a.json', text }], known)
   return {
     policy: policies[0],
-    faults: faults.map(({ code, path, message }) => `${code} ${path}: ${message}`),
+    errors: errors.map(({ code, path, message }) => `${code} ${path}: ${message}`),
   }
 }
 
@@ -48,8 +48,8 @@ describe('the credentials of a policy', () => {
     { name: 'are those of the registries when null', credentials: null, names: undefined },
     { name: 'are those of the registries when absent', credentials: undefined, names: undefined },
   ])('$name', async ({ credentials, names }) => {
-    const { policy, faults } = await load(credentials, KNOWN)
-    expect(faults).toEqual([])
+    const { policy, errors } = await load(credentials, KNOWN)
+    expect(errors).toEqual([])
     expect(policy?.credentials).toEqual(names)
   })
 
@@ -65,7 +65,7 @@ describe('the credentials of a policy', () => {
     {
       name: 'a Secret that the config does not have',
       credentials: { secrets: ['regcred', 'kyverno/regcred', 'ghcr'] },
-      faults: ['kyverno/regcred', 'ghcr'].map(
+      errors: ['kyverno/regcred', 'ghcr'].map(
         (name, at) =>
           `POLICY_INVALID spec.credentials.secrets[${at + 1}]: Not found: "${name}": Secrets are not read from a cluster; registries.secrets of the config needs an entry of this name`,
       ),
@@ -73,21 +73,21 @@ describe('the credentials of a policy', () => {
     {
       name: 'a provider that the config does not have',
       credentials: { providers: ['amazon', 'google'] },
-      faults: [
+      errors: [
         'POLICY_INVALID spec.credentials.providers[0]: Not found: "amazon": registries.credentials of the config needs an entry with provider: amazon',
       ],
     },
     {
       name: 'a provider that nobody has',
       credentials: { providers: ['alibaba'] },
-      faults: [
+      errors: [
         'POLICY_INVALID spec.credentials.providers[0]: Unsupported value: "alibaba": supported values: "default", "amazon", "azure", "google", "github"',
       ],
     },
     {
       name: 'a blank Secret and unknown fields',
       credentials: { secrets: [' '], helpers: ['google'] },
-      faults: [
+      errors: [
         'POLICY_INVALID spec.credentials.helpers: unknown field "helpers"',
         'POLICY_INVALID spec.credentials.secrets[0]: Required value',
       ],
@@ -95,20 +95,20 @@ describe('the credentials of a policy', () => {
     {
       name: 'anything but an object',
       credentials: ['regcred'],
-      faults: ['POLICY_INVALID spec.credentials: Invalid value: "array": must be of type object'],
+      errors: ['POLICY_INVALID spec.credentials: Invalid value: "array": must be of type object'],
     },
-  ])('are refused with $name', async ({ credentials, faults }) => {
+  ])('are refused with $name', async ({ credentials, errors }) => {
     const loaded = await load(credentials, KNOWN)
     expect(loaded.policy).toBeUndefined()
-    expect(loaded.faults.toSorted()).toEqual(faults.toSorted())
+    expect(loaded.errors.toSorted()).toEqual(errors.toSorted())
   })
 
   test('allow registries without TLS only where the config names some', async () => {
-    const { faults } = await load({ allowInsecureRegistry: true }, { plainHttp: [] })
-    expect(faults).toEqual([
+    const { errors } = await load({ allowInsecureRegistry: true }, { plainHttp: [] })
+    expect(errors).toEqual([
       'POLICY_INVALID spec.credentials.allowInsecureRegistry: Forbidden: registries without TLS are allowed by name only, in registries.plainHttp of the config',
     ])
-    expect((await load({ allowInsecureRegistry: false }, { plainHttp: [] })).faults).toEqual([])
+    expect((await load({ allowInsecureRegistry: false }, { plainHttp: [] })).errors).toEqual([])
   })
 
   test('say to whom that applies', async () => {
@@ -118,8 +118,8 @@ describe('the credentials of a policy', () => {
   })
 
   test('are taken as they are where there is no config', async () => {
-    const { policy, faults } = await load({ secrets: ['anything'], allowInsecureRegistry: true })
-    expect(faults).toEqual([])
+    const { policy, errors } = await load({ secrets: ['anything'], allowInsecureRegistry: true })
+    expect(errors).toEqual([])
     expect(policy?.credentials).toEqual({ secrets: ['anything'], providers: [] })
   })
 })

@@ -99,9 +99,9 @@ describe('a policy that can never match is a fault', () => {
       is: never('matchImageReferences', 'the expressions are false for every image'),
     },
   ])('$name', async ({ spec, is }) => {
-    const { policies, faults } = await load([policyDocument(spec)])
+    const { policies, errors } = await load([policyDocument(spec)])
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual(is)
+    expect(said(errors)).toEqual(is)
   })
 
   test('a namespaced policy about another namespace', async () => {
@@ -110,7 +110,7 @@ describe('a policy that can never match is a fault', () => {
       kind: 'NamespacedImageValidatingPolicy',
       metadata: { name: 'a', namespace: 'a' },
     }
-    expect(said((await load([document])).faults)).toEqual(NAMESPACE)
+    expect(said((await load([document])).errors)).toEqual(NAMESPACE)
   })
 })
 
@@ -167,8 +167,8 @@ describe('a policy that matches something is none', () => {
       spec: { matchImageReferences: [{ glob: '*' }, { expression: 'false' }] },
     },
   ])('$name', async ({ spec }) => {
-    const { policies, faults } = await load([policyDocument(spec)])
-    expect(said(faults)).toEqual([])
+    const { policies, errors } = await load([policyDocument(spec)])
+    expect(said(errors)).toEqual([])
     expect(policies).toHaveLength(1)
   })
 })

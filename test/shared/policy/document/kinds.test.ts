@@ -8,8 +8,8 @@ const ONLY =
 const ADVICE = '; ignoreOtherKinds: true in the config leaves it out'
 
 async function loaded(about: object, options?: LoadOptions) {
-  const { policies, faults, warnings } = await load([{ ...policyDocument(), ...about }], options)
-  return { count: policies.length, faults: said(faults), warnings: said(warnings) }
+  const { policies, errors, warnings } = await load([{ ...policyDocument(), ...about }], options)
+  return { count: policies.length, errors: said(errors), warnings: said(warnings) }
 }
 
 describe('an object of a folder', () => {
@@ -23,7 +23,7 @@ describe('an object of a folder', () => {
     const about = { apiVersion: `${GROUP}/${version}`, kind }
     expect(await loaded(about, { defaultNamespace: 'shop' })).toEqual({
       count: 1,
-      faults: [],
+      errors: [],
       warnings: [],
     })
   })
@@ -41,7 +41,7 @@ describe('an object of a folder', () => {
       expect(await loaded({ apiVersion, kind }, { ignoreOtherKinds: true })).toEqual({
         count: 0,
         warnings: [],
-        faults: [
+        errors: [
           {
             code: 'POLICY_UNSUPPORTED',
             path: 'apiVersion',
@@ -65,13 +65,13 @@ describe('an object of a folder', () => {
     const message = `${kind} of ${apiVersion}: ${ONLY}${ADVICE}`
     expect(await loaded({ kind, apiVersion })).toEqual({
       count: 0,
-      faults: [{ ...at, code: 'POLICY_UNSUPPORTED', message }],
+      errors: [{ ...at, code: 'POLICY_UNSUPPORTED', message }],
       warnings: [],
     })
     const note = `${kind} of ${apiVersion} is left out: it is no image policy`
     expect(await loaded({ kind, apiVersion }, { ignoreOtherKinds: true })).toEqual({
       count: 0,
-      faults: [],
+      errors: [],
       warnings: [{ ...at, code: 'POLICY_NOTE', message: note }],
     })
   })
@@ -88,7 +88,7 @@ describe('an object of a folder', () => {
   ])('$kind of $apiVersion is a slip and never ignored', async ({ kind, apiVersion }) => {
     expect(await loaded({ kind, apiVersion }, { ignoreOtherKinds: true })).toEqual({
       count: 0,
-      faults: [
+      errors: [
         { code: 'POLICY_UNSUPPORTED', path: 'kind', message: `${kind} of ${apiVersion}: ${ONLY}` },
       ],
       warnings: [],
@@ -96,8 +96,8 @@ describe('an object of a folder', () => {
   })
 
   test('without a kind is a fault, whatever is ignored', async () => {
-    const { faults } = await loaded({ kind: 7, apiVersion: null }, { ignoreOtherKinds: true })
-    expect(faults).toEqual([
+    const { errors } = await loaded({ kind: 7, apiVersion: null }, { ignoreOtherKinds: true })
+    expect(errors).toEqual([
       { code: 'POLICY_INVALID', path: 'apiVersion', message: 'Required value' },
       { code: 'POLICY_INVALID', path: 'kind', message: 'Required value' },
     ])
@@ -116,30 +116,30 @@ describe('a namespaced policy', () => {
     message: 'Required value: a NamespacedImageValidatingPolicy belongs to a namespace',
   }
 
-  test.each<{ name: string; namespace: unknown; faults: object[] }>([
-    { name: 'without a namespace', namespace: undefined, faults: [MISSING] },
-    { name: 'with an empty one', namespace: '', faults: [MISSING] },
+  test.each<{ name: string; namespace: unknown; errors: object[] }>([
+    { name: 'without a namespace', namespace: undefined, errors: [MISSING] },
+    { name: 'with an empty one', namespace: '', errors: [MISSING] },
     {
       name: 'with one that no namespace can have',
       namespace: 'Shop.a',
-      faults: [{ ...MISSING, message: 'Invalid value: "Shop.a": must be a DNS-1123 label' }],
+      errors: [{ ...MISSING, message: 'Invalid value: "Shop.a": must be a DNS-1123 label' }],
     },
     {
       name: 'with one that is no text',
       namespace: 7,
-      faults: [{ ...MISSING, message: 'Invalid value: "integer": must be of type string' }],
+      errors: [{ ...MISSING, message: 'Invalid value: "integer": must be of type string' }],
     },
-  ])('$name is refused', async ({ namespace, faults }) => {
+  ])('$name is refused', async ({ namespace, errors }) => {
     const result = await load([namespaced(namespace)])
     expect(result.policies).toEqual([])
-    expect(said(result.faults)).toEqual(faults)
+    expect(said(result.errors)).toEqual(errors)
   })
 
   test('is in the namespace that is given for those that name none', async () => {
-    const { policies, faults } = await load([namespaced(), namespaced('a', 'own')], {
+    const { policies, errors } = await load([namespaced(), namespaced('a', 'own')], {
       defaultNamespace: 'shop',
     })
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies.map(({ name, namespace }) => ({ name, namespace }))).toEqual([
       { name: 'own', namespace: 'a' },
       { name: 'sign', namespace: 'shop' },
@@ -147,12 +147,12 @@ describe('a namespaced policy', () => {
   })
 
   test('is another policy than those of its name elsewhere, in the order of keys', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       namespaced('b'),
       policyDocument({}, 'sign'),
       namespaced('a'),
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies.map(({ kind, namespace }) => [kind, namespace])).toEqual([
       ['NamespacedImageValidatingPolicy', 'a'],
       ['NamespacedImageValidatingPolicy', 'b'],
@@ -161,9 +161,9 @@ describe('a namespaced policy', () => {
   })
 
   test('of one name twice in one namespace is a fault', async () => {
-    const { policies, faults } = await load([namespaced('a'), namespaced('a')])
+    const { policies, errors } = await load([namespaced('a'), namespaced('a')])
     expect(policies).toHaveLength(1)
-    expect(faults.map(({ path, message }) => ({ path, message }))).toEqual([
+    expect(errors.map(({ path, message }) => ({ path, message }))).toEqual([
       {
         path: 'metadata.name',
         message: 'Duplicate value: "a/sign": 1.json:1 and 0.json:1 define the same policy',
@@ -189,9 +189,9 @@ describe('a namespaced policy', () => {
       ],
       auditAnnotations: [{ key: 'a', valueExpression: 'string(http.Get("https://a.test"))' }],
     }
-    const { policies, faults } = await load([namespaced('a', 'sign', spec)])
+    const { policies, errors } = await load([namespaced('a', 'sign', spec)])
     expect(policies).toEqual([])
-    expect(said(faults).sort((a, b) => (a.path < b.path ? -1 : 1))).toEqual(
+    expect(said(errors).sort((a, b) => (a.path < b.path ? -1 : 1))).toEqual(
       [
         'spec.auditAnnotations[0].valueExpression',
         'spec.images[0].expression',
@@ -205,7 +205,7 @@ describe('a namespaced policy', () => {
     const allowed = await load([namespaced('a', 'sign', { variables: spec.variables })], {
       httpInNamespacedPolicies: true,
     })
-    expect(said(allowed.faults)).not.toContainEqual(expect.objectContaining(HTTP))
+    expect(said(allowed.errors)).not.toContainEqual(expect.objectContaining(HTTP))
   })
 })
 
@@ -214,11 +214,11 @@ describe('a policy about files', () => {
     policyDocument({ evaluation: { mode: 'JSON' }, matchConstraints: undefined, ...spec })
 
   test('loads where it can run, without constraints, and stands for no controllers', async () => {
-    const { policies, faults } = await load(
+    const { policies, errors } = await load(
       [json({ images: [{ name: 'a', expression: '[object.image]' }] })],
       { jsonMode: true },
     )
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies).toMatchObject([
       { mode: 'JSON', matchConstraints: { resourceRules: [], excludeResourceRules: [] } },
     ])
@@ -227,11 +227,11 @@ describe('a policy about files', () => {
   test.each(['request.operation == ""', 'oldObject == null', 'variables.a == 1'])(
     'knows no request: %s',
     async (expression) => {
-      const { policies, faults } = await load([json({ validations: [{ expression }] })], {
+      const { policies, errors } = await load([json({ validations: [{ expression }] })], {
         jsonMode: true,
       })
       expect(policies).toEqual([])
-      expect(faults.map(({ code }) => code)).toEqual(['CEL_CHECK'])
+      expect(errors.map(({ code }) => code)).toEqual(['CEL_CHECK'])
     },
   )
 })

@@ -15,8 +15,8 @@ function document(annotation?: string) {
 
 async function loaded(annotation?: string, notaryRevocation?: LoadOptions['notaryRevocation']) {
   const options = notaryRevocation === undefined ? {} : { notaryRevocation }
-  const { policies, faults, warnings } = await load([document(annotation)], options)
-  expect(faults).toEqual([])
+  const { policies, errors, warnings } = await load([document(annotation)], options)
+  expect(errors).toEqual([])
   const [policy] = policies
   const attestor = policy?.attestors[0]
   return {
@@ -55,9 +55,9 @@ describe('how a notary attestor looks up revocation', () => {
   test.each(['', 'Strict', 'strict ', 'enforce'])(
     'is no other word, such as %j',
     async (annotation) => {
-      const { policies, faults } = await load([document(annotation)])
+      const { policies, errors } = await load([document(annotation)])
       expect(policies).toEqual([])
-      expect(said(faults)).toEqual([
+      expect(said(errors)).toEqual([
         {
           code: 'POLICY_INVALID',
           path: expect.stringContaining(NOTARY_REVOCATION),

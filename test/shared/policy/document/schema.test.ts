@@ -486,19 +486,19 @@ describe('a spec that is wrong', () => {
       message: 'unknown field "mesage"; did you mean "message"?',
     },
   ])('$path: $message', async ({ spec, path, message }) => {
-    const { policies, faults } = await load([policyDocument(spec)])
+    const { policies, errors } = await load([policyDocument(spec)])
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', path, message }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])
   })
 
   test('a key that is none, and a reference that is none', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument({
         attestors: [keyAttestor('a', { data: 'x' }), keyAttestor('b', { kms: 'awskms://alias/b' })],
       }),
     ])
     expect(policies).toEqual([])
-    expect(faults.map(({ code, path }) => ({ code, path }))).toEqual([
+    expect(errors.map(({ code, path }) => ({ code, path }))).toEqual([
       { code: 'POLICY_INVALID', path: 'spec.attestors[0].cosign.key.data' },
       { code: 'POLICY_INVALID', path: 'spec.attestors[1].cosign.key.kms' },
     ])
@@ -564,8 +564,8 @@ describe('metadata that is wrong', () => {
       message: 'Invalid value: "integer": must be of type string',
     },
   ])('$path: $message', async ({ metadata, path, message }) => {
-    const { faults } = await load([{ ...policyDocument(), metadata }])
-    expect(said(faults)).toEqual([{ code: 'POLICY_INVALID', path, message }])
+    const { errors } = await load([{ ...policyDocument(), metadata }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])
   })
 
   test('what the API server adds is let through', async () => {
@@ -577,8 +577,8 @@ describe('metadata that is wrong', () => {
       creationTimestamp: '2026-01-01T00:00:00Z',
       managedFields: [{}],
     }
-    const { faults } = await load([{ ...policyDocument(), metadata, status: { autogen: {} } }])
-    expect(faults).toEqual([])
+    const { errors } = await load([{ ...policyDocument(), metadata, status: { autogen: {} } }])
+    expect(errors).toEqual([])
   })
 })
 
@@ -620,14 +620,14 @@ describe('what is not supported is refused, never ignored', () => {
       message: 'Unsupported value: "Envoy": supported values: "Kubernetes", "JSON"',
     },
   ])('$path: $message', async ({ spec, path, message }) => {
-    const { policies, faults } = await load([policyDocument(spec)], { kmsRegion: 'eu-west-1' })
+    const { policies, errors } = await load([policyDocument(spec)], { kmsRegion: 'eu-west-1' })
     expect(policies).toEqual([])
-    expect(said(faults)).toEqual([{ code: 'POLICY_UNSUPPORTED', path, message }])
+    expect(said(errors)).toEqual([{ code: 'POLICY_UNSUPPORTED', path, message }])
   })
 
   test('a version that is not served', async () => {
-    const { faults } = await load([{ ...policyDocument(), apiVersion: 'policies.kyverno.io/v2' }])
-    expect(said(faults)).toEqual([
+    const { errors } = await load([{ ...policyDocument(), apiVersion: 'policies.kyverno.io/v2' }])
+    expect(said(errors)).toEqual([
       {
         code: 'POLICY_UNSUPPORTED',
         path: 'apiVersion',
@@ -656,8 +656,8 @@ test('no value anywhere makes reading throw', async () => {
   )
   await fc.assert(
     fc.asyncProperty(fc.constantFrom(...pathsOf(document)), value, async (path, replacement) => {
-      const { policies, faults } = await load([replaced(document, path, replacement) as object])
-      expect(policies.length === 1).toBe(faults.length === 0)
+      const { policies, errors } = await load([replaced(document, path, replacement) as object])
+      expect(policies.length === 1).toBe(errors.length === 0)
     }),
     {
       numRuns: 400,
@@ -687,8 +687,8 @@ function replaced(value: unknown, [step, ...rest]: string[], by: unknown): unkno
 describe('a document that is right', () => {
   test('with certificates of the Notary Project says what is not looked up', async () => {
     const attestors = [{ name: 'a', notary: { certs: CERTS, tsaCerts: CERTS } }]
-    const { policies, faults, warnings } = await load([policyDocument({ attestors })])
-    expect(faults).toEqual([])
+    const { policies, errors, warnings } = await load([policyDocument({ attestors })])
+    expect(errors).toEqual([])
     expect(policies[0]!.attestors).toEqual([
       {
         kind: 'notary',
@@ -704,8 +704,8 @@ describe('a document that is right', () => {
   })
 
   test('has its defaults', async () => {
-    const { policies, faults, warnings } = await load([policyDocument()])
-    expect(faults).toEqual([])
+    const { policies, errors, warnings } = await load([policyDocument()])
+    expect(errors).toEqual([])
     expect(warnings).toEqual([])
     const { hash, ...policy } = policies[0]!
     expect(hash).toMatch(/^[0-9a-f]{64}$/)
@@ -738,10 +738,10 @@ describe('a document that is right', () => {
   })
 
   test('with an attestor of identities', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument(keyless({ identities: [{ ...IDENTITY, subjectRegExp: '' }] })),
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies[0]?.attestors).toEqual([
       {
         kind: 'cosign-keyless',
@@ -766,7 +766,7 @@ describe('a document that is right', () => {
   })
 
   test('null and empty say the same as nothing', async () => {
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument({
         attestations: [],
         auditAnnotations: null,
@@ -788,7 +788,7 @@ describe('a document that is right', () => {
         ],
       }),
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies[0]).toMatchObject({
       validationActions: ['Deny'],
       mutateDigest: true,
@@ -812,7 +812,7 @@ describe('a document that is right', () => {
       },
       matchPolicy: 'Exact',
     }
-    const { policies, faults } = await load([
+    const { policies, errors } = await load([
       policyDocument({
         matchConstraints,
         failurePolicy: 'Ignore',
@@ -825,7 +825,7 @@ describe('a document that is right', () => {
         auditAnnotations: [{ key: 'k', valueExpression: '"v"' }],
       }),
     ])
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(policies[0]).toMatchObject({
       matchConstraints,
       failurePolicy: 'Ignore',

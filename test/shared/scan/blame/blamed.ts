@@ -6,7 +6,7 @@ import { type PolicyPrograms, programsOf } from '#shared/apiserver/policies/comp
 import { Variables } from '#shared/cel/run/variables.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { fieldText } from '#shared/scan/names.ts'
-import type { FaultyField } from '#shared/scan/report.ts'
+import type { FailingField } from '#shared/scan/report.ts'
 
 export const MINOR = 35
 const RESOURCES = builtInResources(MINOR)
@@ -58,7 +58,7 @@ export function programsFor(expression: string, variables: JsonObject[] = []): P
 /** True if a validation is neither false nor an error. */
 export function holds(programs: PolicyPrograms, index: number, input: ExpressionInput): boolean {
   const { program } = programs.validations[index]!
-  if ('fault' in program) return false
+  if ('error' in program) return false
   const activation = activationOf(input, false)
   const named = [...programs.variables].map(([name, each]) => ({ name, program: each.program }))
   const result = program.evaluate({ ...activation, variables: new Variables(named, activation) })
@@ -66,13 +66,13 @@ export function holds(programs: PolicyPrograms, index: number, input: Expression
 }
 
 /** `spec.a`, with a fix `spec.a=1`, or `-spec.a` for a removal. */
-export function faultText({ path, fix }: FaultyField): string {
+export function describeFailingField({ path, fix }: FailingField): string {
   if (fix === undefined) return fieldText(path)
   return fix.type === 'set' ? `${fieldText(path)}=${fix.value}` : `-${fieldText(path)}`
 }
 
 /** A copy of a manifest with the fixes applied. */
-export function withFixes(manifest: JsonObject, fields: readonly FaultyField[]): JsonObject {
+export function withFixes(manifest: JsonObject, fields: readonly FailingField[]): JsonObject {
   const copy = JSON.parse(stringifyJson(manifest))
   for (const { path, fix } of fields.filter((each) => each.fix)) {
     let holder = copy

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { MAX_FAULTY_FIELDS } from '#shared/limits/blame.ts'
-import { faultyFields } from '#shared/scan/blame/fields.ts'
-import { creationOf, faultText, holds, programsFor, withFixes } from './blamed.ts'
+import { MAX_FAILING_FIELDS } from '#shared/limits/blame.ts'
+import { findFailingFields } from '#shared/scan/blame/fields.ts'
+import { creationOf, describeFailingField, holds, programsFor, withFixes } from './blamed.ts'
 
 const THING: JsonObject = {
   kind: 'Thing',
@@ -37,11 +37,11 @@ function blamed(
   const input = creationOf(object, params)
   expect(programs.errors).toEqual([])
   expect(holds(programs, 0, input)).toBe(false)
-  const fields = faultyFields({ programs, index: 0, input })
+  const fields = findFailingFields({ programs, index: 0, input })
   if (fields.length > 0 && fields.every(({ fix }) => fix)) {
     expect(holds(programs, 0, creationOf(withFixes(object, fields), params))).toBe(true)
   }
-  return fields.map(faultText).join(' ')
+  return fields.map(describeFailingField).join(' ')
 }
 
 const RULES: Record<string, [expression: string, fields: string][]> = {
@@ -198,11 +198,11 @@ test('an explanation does not depend on the objects that were explained before',
   ]
   for (const [expression] of Object.values(RULES).flat()) {
     const programs = programsFor(expression, expression.includes('variables') ? VARIABLES : [])
-    const shared = inputs.map((input) => faultyFields({ programs, index: 0, input }))
+    const shared = inputs.map((input) => findFailingFields({ programs, index: 0, input }))
     // Nothing is shared between kinds.
     const alone = inputs.map((input) => {
       const matched = { ...input.matched, kind: { ...input.matched.kind } }
-      return faultyFields({ programs, index: 0, input: { ...input, matched } })
+      return findFailingFields({ programs, index: 0, input: { ...input, matched } })
     })
     expect(shared, expression).toEqual(alone)
   }
@@ -213,7 +213,7 @@ describe('bounds', () => {
 
   test('a long list of fields is cut, and then is not a complete fix', () => {
     const fields = blamed('object.jobs.all(j, j.safe)', large).split(' ')
-    expect(fields).toHaveLength(MAX_FAULTY_FIELDS)
+    expect(fields).toHaveLength(MAX_FAILING_FIELDS)
     expect(fields.slice(-2)).toEqual(['jobs[48].safe=true', 'jobs[49].safe'])
   })
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { about, binding, policy, scanned, yamlOf } from '../scanned.ts'
-import { faultText } from './blamed.ts'
+import { describeFailingField } from './blamed.ts'
 
 const metadata = { name: 'web' }
 const spec = {
@@ -41,5 +41,5 @@ test.each([
     isComplete: true,
   })
   const found = report.objects.flatMap(({ findings }) => findings)
-  expect(found.map((each) => each.fields.map(faultText).join(' '))).toEqual([fields])
+  expect(found.map((each) => each.fields.map(describeFailingField).join(' '))).toEqual([fields])
 })

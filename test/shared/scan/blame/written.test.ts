@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { asWritten } from '#shared/scan/blame/written.ts'
 import type { FieldSteps } from '#shared/scan/report.ts'
-import { faultText } from './blamed.ts'
+import { describeFailingField } from './blamed.ts'
 
 const fix = { type: 'set', value: 1 } as const
 const [a, b] = [{ name: 'a' }, { name: 'b' }]
@@ -46,7 +46,7 @@ test.each<[string, FieldSteps, seen: JsonObject, written: JsonObject, string]>([
   ['metadata is the same in all versions', ['metadata', 'n'], v2, {}, 'metadata.n=1'],
   ['a converted field leaves its parent', ['s', 'n'], { ...v2, s: { n: 2 } }, { s: {} }, 's'],
 ])('%s', (_, path, seen, written, expected) => {
-  expect(asWritten([{ path, fix }], seen, written).map(faultText)).toEqual([expected])
+  expect(asWritten([{ path, fix }], seen, written).map(describeFailingField)).toEqual([expected])
 })
 
 test('what is not written cannot be removed', () => {
@@ -57,5 +57,8 @@ test('what is not written cannot be removed', () => {
 
 test('fields of added items become one, after those that the manifest has', () => {
   const fields = [0, 1, 2].map((index) => ({ path: ['l', index, 'n'], fix }))
-  expect(asWritten(fields, { l: [b, b, a] }, { l: [a] }).map(faultText)).toEqual(['l[0].n=1', 'l'])
+  expect(asWritten(fields, { l: [b, b, a] }, { l: [a] }).map(describeFailingField)).toEqual([
+    'l[0].n=1',
+    'l',
+  ])
 })

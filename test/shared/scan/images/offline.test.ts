@@ -313,7 +313,7 @@ const TABLES: Record<string, Row[]> = {
 describe.each(Object.entries(TABLES))('image policies offline: %s', (_, rows) => {
   test.for(rows)('%s', async ([, cluster, expected, { object = pod(GOOD), ...more } = {}]) => {
     const {
-      faults,
+      faults: errors,
       objects: [found],
     } = await scanned(yamlOf(object), cluster, more)
     const findings = found?.findings
@@ -326,7 +326,7 @@ describe.each(Object.entries(TABLES))('image policies offline: %s', (_, rows) =>
           ...(via ? ['via', via] : []),
         ].join(' '),
       )
-    expect(faults).toEqual([])
+    expect(errors).toEqual([])
     expect(findings?.sort().join('; ') || found?.verdict).toBe(
       expected.split('; ').sort().join('; '),
     )
@@ -398,11 +398,11 @@ describe('documents', () => {
       ['q'],
     ],
   ])('%s', async (_, given, messages, passed) => {
-    const { faults, objects } = await scanned(yamlOf(pod(GOOD)), [
+    const { faults: errors, objects } = await scanned(yamlOf(pod(GOOD)), [
       ...given,
       checking('true', {}, 'q'),
     ])
-    expect(faults).toMatchObject(
+    expect(errors).toMatchObject(
       messages.map((each) => ({
         message: expect.stringMatching(each),
         place: { file: 'policies.yaml' },

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_LINES } from '#shared/limits/inputs.ts'
-import { MAX_FAULTS } from '#shared/limits/review.ts'
+import { MAX_ERRORS } from '#shared/limits/review.ts'
 import { readManifests } from '#shared/scan/read/manifests.ts'
 
 const yaml = (kind: string) => `apiVersion: v1\nkind: ${kind}\n`
@@ -11,7 +11,7 @@ const list = (items: string) => `items:\n${items}kind: List\n`
 const read = (text: string, kinds?: Set<string>) => [...readManifests({ name: 'f', text }, kinds)]
 const manifests = (text: string) => read(text).filter((each) => 'object' in each)
 
-/** `Pod:2` for an object and `fault:2` for a fault, each with its line. */
+/** `Pod:2` for an object and `error:2` for an error, each with its line. */
 function summary(text: string, kinds?: Set<string>): string {
   return read(text, kinds)
     .map((each) =>
@@ -128,8 +128,8 @@ describe('faults', () => {
   })
 
   test('a flood of faults ends with one that says so', () => {
-    const found = read('a: b\n---\n'.repeat(2 * MAX_FAULTS))
-    expect(found.slice(MAX_FAULTS - 1)).toMatchObject([
+    const found = read('a: b\n---\n'.repeat(2 * MAX_ERRORS))
+    expect(found.slice(MAX_ERRORS - 1)).toMatchObject([
       { message: expect.stringContaining('not read') },
     ])
   })

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { MAX_MARKDOWN_CHARS, REPORT_CHUNK_CHARS } from '#shared/limits/scan-reports.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/scan/reports/formats.ts'
-import { elementsOf, faultsOfReport } from '#test/cli/commands/report-schemas.ts'
+import { elementsOf, errorsOfReport } from '#test/cli/commands/report-schemas.ts'
 import {
   BY_USER,
   chunksOf,
@@ -119,7 +119,7 @@ describe.each([
     const documents = documentsOf(await rendered('policyreport', scan))
     const sum = (status: string) =>
       documents.reduce((total, { summary }) => total + summary[status], 0)
-    expect(documents.flatMap((each) => faultsOfReport('policyreport', each))).toEqual([])
+    expect(documents.flatMap((each) => errorsOfReport('policyreport', each))).toEqual([])
     expect(['pass', 'fail', 'warn', 'error', 'skip'].map(sum)).toEqual([1, 1, 3, 4, 4])
   })
 })

@@ -60,7 +60,7 @@ export async function sample(
   return { files, report: await scanned(named, policies, more) }
 }
 
-/** Every verdict, a fault and a notice. */
+/** Every verdict, an error and a notice. */
 export function mixed(): Promise<Sample> {
   const texts = {
     'shop/web.yaml': `${pod('web', PRIVILEGED)}---\n${pod('cart')}`,

@@ -166,7 +166,7 @@ describe('of several attestations the newest gives the payload', () => {
   test('and nothing does while the newest cannot be read', async () => {
     const image = await stage.image()
     await pushScans(stage, image, nightly(2))
-    const heal = stage.registry.faults.add(
+    const heal = stage.registry.errors.add(
       { kind: 'status', status: 403 },
       { on: /blobs/, times: 1 },
     )

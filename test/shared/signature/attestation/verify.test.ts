@@ -249,7 +249,7 @@ describe.each([
       const verifier = verifierOf({ now: () => now })
       const reference = { ...stage.resolved(image).reference, digest: image.descriptor.digest }
       const recall = () => verifier.recallAttestation(reference, WANTED, attestor, 'prod')?.status
-      const heal = stage.registry.faults.add({ kind: 'down' })
+      const heal = stage.registry.errors.add({ kind: 'down' })
       expect((await verify(image, attestor, verifier)).status).toBe('inconclusive')
       expect(recall()).toBeUndefined()
       heal()
@@ -263,7 +263,7 @@ describe.each([
       const image = await stage.image()
       await attest(stage.target, image, ours, PROVENANCE)
       const verifier = verifierOf()
-      const heal = stage.registry.faults.add(
+      const heal = stage.registry.errors.add(
         { kind: 'status', status: 500 },
         { on: /referrers|manifests\/sha256-[0-9a-f]+$/ },
       )

@@ -16,7 +16,7 @@ function signWith(privateKey: KeyObject, hash: HashAlgorithm): Bytes {
   return new Uint8Array(sign(algorithm, MESSAGE, privateKey))
 }
 
-async function faultOf(promise: Promise<unknown>): Promise<string> {
+async function errorOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'no error',
     (error: AdmissionError) => `${error.code} ${error.message}`,
@@ -189,7 +189,7 @@ describe('importVerifyingKey', () => {
       found: 'bytes that are not a DER SubjectPublicKeyInfo',
     },
   ])('refuses $name', async ({ spki, found }) => {
-    const message = await faultOf(importVerifyingKey(spki()))
+    const message = await errorOf(importVerifyingKey(spki()))
     expect(message.replace('found ', '')).toBe(`KEY_INVALID public key: ${found}`)
   })
 
@@ -285,7 +285,7 @@ describe('publicKeyFromPem', () => {
   test('never repeats what may be a private key', async () => {
     const secret = privateKey.split('\n')[1]!
     for (const pem of [privateKey, privateKey.slice(0, 90), good + privateKey]) {
-      const message = await faultOf(Promise.resolve().then(() => publicKeyFromPem(pem)))
+      const message = await errorOf(Promise.resolve().then(() => publicKeyFromPem(pem)))
       expect(message).not.toContain(secret.slice(0, 20))
     }
   })

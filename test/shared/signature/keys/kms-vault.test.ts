@@ -13,7 +13,7 @@ import type { VaultPort, VaultPublicKey, VaultVerification } from '#shared/ports
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys, type KmsKeysOptions } from '#shared/signature/keys/kms.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
-import { startVault, type VaultEmulator, type VaultFault } from '#test/fakes/vault/server.ts'
+import { startVault, type VaultEmulator, type VaultFailure } from '#test/fakes/vault/server.ts'
 import { type VaultSigningKey, vaultSigner } from '#test/fakes/vault/signer.ts'
 import {
   derOf,
@@ -354,25 +354,25 @@ describe('an image signed with a key in Vault', () => {
     test.each<{
       name: string
       code: ErrorCode
-      fault?: VaultFault
+      error?: VaultFailure
       spoil?: (name: string) => unknown
     }>([
-      { name: 'while Vault is sealed', code: 'KMS_UNAVAILABLE', fault: { kind: 'sealed' } },
-      { name: 'while Vault is down', code: 'KMS_UNAVAILABLE', fault: { kind: 'down' } },
+      { name: 'while Vault is sealed', code: 'KMS_UNAVAILABLE', error: { kind: 'sealed' } },
+      { name: 'while Vault is down', code: 'KMS_UNAVAILABLE', error: { kind: 'down' } },
       {
         name: 'while Vault throttles',
         code: 'KMS_UNAVAILABLE',
-        fault: { kind: 'status', status: 429, times: 9 },
+        error: { kind: 'status', status: 429, times: 9 },
       },
       {
         name: 'while Vault answers nonsense',
         code: 'KMS_UNAVAILABLE',
-        fault: { kind: 'body', body: '<html>' },
+        error: { kind: 'body', body: '<html>' },
       },
       {
         name: 'with a token that has ended',
         code: 'KMS_REFUSED',
-        fault: { kind: 'status', status: 403, times: 9 },
+        error: { kind: 'status', status: 403, times: 9 },
       },
       { name: 'with a key that is gone', code: 'KMS_REFUSED', spoil: (n) => vault.deleteKey(n) },
       {
@@ -385,11 +385,11 @@ describe('an image signed with a key in Vault', () => {
         code: 'KEY_INVALID',
         spoil: (n) => vault.createKey(n, 'ed25519', { derived: true }),
       },
-    ])('$name', async ({ code, fault, spoil }) => {
+    ])('$name', async ({ code, error, spoil }) => {
       const { name } = await newKey('ecdsa-p256')
       const image = await signedBy(name)
       await spoil?.(name)
-      vault.fail(fault)
+      vault.fail(error)
       const verification = await stage.verify(image, await attestorOf(name), { kms: keysOf() })
       expect(verification).toMatchObject({ status: 'inconclusive', error: { code } })
       expect(detailsOf(verification)).toEqual([expect.stringMatching(new RegExp(`^${code}: `))])

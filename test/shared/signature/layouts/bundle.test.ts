@@ -358,7 +358,7 @@ describe('a Sigstore bundle does not count when', () => {
       const image = await stage.image()
       const [pushed] = await signImage(stage.target, image, [ours], 'dsse')
       const place = on === 'blobs' ? /blobs/ : new RegExp(pushed?.digest ?? '')
-      const heal = stage.registry.faults.add({ kind: 'wrong-bytes' }, { on: place })
+      const heal = stage.registry.errors.add({ kind: 'wrong-bytes' }, { on: place })
       const verification = await stage.verify(image, attestor)
       heal()
       expect(verification.status).toBe('inconclusive')

@@ -19,7 +19,7 @@ const certificateWith = (options: Partial<Parameters<typeof mintSigner>[0]> = {}
   parseCertificate(mintSigner({ issuer, ...options }).der)
 
 /** The code of what it throws, or undefined. */
-function faultOf(act: () => unknown): string | undefined {
+function errorOf(act: () => unknown): string | undefined {
   try {
     act()
     return undefined
@@ -81,14 +81,14 @@ describe('a certificate names', () => {
       ),
     },
   ])('nobody with $name', (options) => {
-    expect(faultOf(() => identityOf(certificateWith(options)))).toBe('SIGNATURE_MALFORMED')
+    expect(errorOf(() => identityOf(certificateWith(options)))).toBe('SIGNATURE_MALFORMED')
   })
 
   test('somebody or nobody, whatever is in its names', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (names) =>
         [undefined, 'SIGNATURE_MALFORMED'].includes(
-          faultOf(() => identityOf(certificateWith({ names: names as Bytes }))),
+          errorOf(() => identityOf(certificateWith({ names: names as Bytes }))),
         ),
       ),
       { numRuns: 200 },
@@ -166,7 +166,7 @@ describe('an identity with extensions', () => {
         extensions: { sourceRepositoryURI: 'https://git.test/shop/api' },
       },
     ])
-    expect(faultOf(() => matcher(identityOf(broken)))).toBe('SIGNATURE_MALFORMED')
+    expect(errorOf(() => matcher(identityOf(broken)))).toBe('SIGNATURE_MALFORMED')
   })
 
   test.each(['sourceRepository', '1.2.3'])('cannot ask for %j', async (name) => {

@@ -253,8 +253,8 @@ describe('what does not check, and where', () => {
       'int + 1',
       "1:5 found no matching overload for '_+_' applied to '(type(int), int)'",
     ],
-  ])('%s', (_, source, faults) => {
-    expect(outcome(source)).toBe(faults)
+  ])('%s', (_, source, errors) => {
+    expect(outcome(source)).toBe(errors)
   })
 
   test('an unknown name does not bring further faults with it', () => {

@@ -30,7 +30,7 @@ import {
 } from './settled.ts'
 import type { Bound, Pass, Question } from './types.ts'
 
-export interface LedgerOptions {
+export interface CallCacheOptions {
   /**
    * True for an image that only the seal may vouch for (`onMissing: deny`). Blobs that the seal
    * names may still be fetched, since their digest authenticates them.
@@ -40,9 +40,9 @@ export interface LedgerOptions {
 
 /**
  * The host calls of one request: which are pending, and the answers so far. Answers CEL
- * synchronously; `Inquiry` does the waiting.
+ * synchronously; `Resolver` does the waiting.
  */
-export class CallLedger {
+export class CallCache {
   readonly #settled = new SettledCalls()
   /** By the JSON of their texts. */
   readonly #inputs = new Map<string, AttestorInputs>()
@@ -50,13 +50,13 @@ export class CallLedger {
   readonly #attempted = new Set<string>()
   readonly #verified = new Set<string>()
   readonly #facts: FactSet
-  readonly #options: LedgerOptions
+  readonly #options: CallCacheOptions
   #count = 0
   #rare: RareCalls | undefined
   #wantsRare = false
   #isPeeking = false
 
-  constructor(facts: FactSet, options: LedgerOptions) {
+  constructor(facts: FactSet, options: CallCacheOptions) {
     this.#facts = facts
     this.#options = options
   }

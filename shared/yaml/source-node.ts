@@ -1,7 +1,7 @@
 import { type JsonObject, type JsonValue, setOwn } from '../json.ts'
 
 /** A value and where it is written, as offsets in its text. Every parser here makes these. */
-export interface Outline {
+export interface SourceNode {
   value: JsonValue
   start: number
   /** Only scalars and aliases have a length. */
@@ -9,56 +9,56 @@ export interface Outline {
   /** Both are -1 for the root and for the items of a list. */
   keyStart: number
   keyEnd: number
-  children: Map<string, Outline> | Outline[] | undefined
+  children: Map<string, SourceNode> | SourceNode[] | undefined
   /** What an alias stands for. */
-  anchored: Outline | undefined
+  anchored: SourceNode | undefined
 }
 
-export function outlineOf(
+export function createNode(
   value: JsonValue,
   start: number,
   end: number,
-  children?: Outline['children'],
-): Outline {
+  children?: SourceNode['children'],
+): SourceNode {
   return { value, start, end, keyStart: -1, keyEnd: -1, children, anchored: undefined }
 }
 
-export function listOutline(items: Outline[], start: number): Outline {
+export function createListNode(items: SourceNode[], start: number): SourceNode {
   const values = items.map(({ value }) => value)
-  return outlineOf(values, start, start, items)
+  return createNode(values, start, start, items)
 }
 
 /** A map that is being read. */
-export class OutlineFields {
+export class SourceNodeFields {
   readonly #value: JsonObject = {}
-  readonly #children = new Map<string, Outline>()
+  readonly #children = new Map<string, SourceNode>()
 
   has(name: string): boolean {
     return this.#children.has(name)
   }
 
-  set(name: string, child: Outline, keyStart: number, keyEnd: number): void {
+  set(name: string, child: SourceNode, keyStart: number, keyEnd: number): void {
     child.keyStart = keyStart
     child.keyEnd = keyEnd
     setOwn(this.#value, name, child.value)
     this.#children.set(name, child)
   }
 
-  outline(start: number): Outline {
-    return outlineOf(this.#value, start, start, this.#children)
+  outline(start: number): SourceNode {
+    return createNode(this.#value, start, start, this.#children)
   }
 }
 
-export function childOf({ children }: Outline, step: string | number): Outline | undefined {
+export function childOf({ children }: SourceNode, step: string | number): SourceNode | undefined {
   if (Array.isArray(children)) return typeof step === 'number' ? children[step] : undefined
   return typeof step === 'string' ? children?.get(step) : undefined
 }
 
 /** The value at a path, or else its nearest parent. */
 export function descend(
-  root: Outline,
+  root: SourceNode,
   path: readonly (string | number)[],
-): { node: Outline; isFound: boolean } {
+): { node: SourceNode; isFound: boolean } {
   let node = root
   for (const step of path) {
     const child = childOf(node, step)

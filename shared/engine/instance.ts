@@ -6,7 +6,7 @@ import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { KeyRing } from '../seal/types.ts'
 import type { Attestor } from '../signature/types.ts'
-import { Inquiry } from './host-calls/inquiry.ts'
+import { Resolver } from './host-calls/resolver.ts'
 import type { Live } from './host-calls/types.ts'
 import { policiesFor } from './selection.ts'
 import type { EngineCall } from './types.ts'
@@ -26,31 +26,31 @@ export interface EngineOptions {
 }
 
 /** What the requests of one function instance share: settled values only, nothing in flight. */
-export interface Isolate {
+export interface InstanceState {
   options: EngineOptions
   /** The prepared policies whose `matchConstraints` match the request. */
   select(request: AdmissionRequest, call: EngineCall): Promise<PreparedPolicy[]>
-  /** A new inquiry for one request. */
-  inquiryFor(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Inquiry
+  /** A new resolver for one request. */
+  createResolver(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Resolver
 }
 
 /** One call of a webhook, with what it needs to answer. */
 export interface EngineRun {
   call: EngineCall
-  isolate: Isolate
-  inquiry: Inquiry
+  instance: InstanceState
+  resolver: Resolver
 }
 
 const NO_CONTEXT = async (): Promise<ContextPorts> => ({})
 
 /** The state that both phases of an engine share. */
-export function createIsolate(options: EngineOptions): Isolate {
+export function createInstanceState(options: EngineOptions): InstanceState {
   const { live, now, context = NO_CONTEXT } = options
   const resolved = new Cache<Attestor>(MAX_RESOLVED_ATTESTORS)
   return {
     options,
     select: policiesFor(options.policies),
-    inquiryFor: ({ cluster, signal, timeMs }) =>
-      new Inquiry({ cluster, signal, timeMs, live, resolved, context, now }),
+    createResolver: ({ cluster, signal, timeMs }) =>
+      new Resolver({ cluster, signal, timeMs, live, resolved, context, now }),
   }
 }

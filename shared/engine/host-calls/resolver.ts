@@ -1,12 +1,12 @@
 import { lazy } from '../../lazy.ts'
-import { SILENCE_MS } from '../../limits/registry.ts'
+import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { SilentTarget } from '../../registry/silence.ts'
+import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
 import type { ResolvedImage } from '../../registry/types.ts'
 import type { Answers } from './answers.ts'
-import type { CallLedger } from './ledger.ts'
-import type { InquiryOptions, Question } from './types.ts'
+import type { CallCache } from './call-cache.ts'
+import type { Question, ResolverOptions } from './types.ts'
 
 const loadAnswers = lazy(() => import('./answers.ts'))
 
@@ -14,12 +14,12 @@ const loadAnswers = lazy(() => import('./answers.ts'))
  * One request's access to the outside world: a lazy front for `Answers`, which is loaded with the
  * first question. A request that its seal covers never loads it.
  */
-export class Inquiry {
-  readonly #options: InquiryOptions
+export class Resolver {
+  readonly #options: ResolverOptions
   #answers: Answers | undefined
-  #silent: readonly SilentTarget[] = []
+  #silent: readonly UnresponsiveTarget[] = []
 
-  constructor(options: InquiryOptions) {
+  constructor(options: ResolverOptions) {
     this.#options = options
   }
 
@@ -29,7 +29,7 @@ export class Inquiry {
   }
 
   /** Repositories and registries that did not answer this request. */
-  get silent(): readonly SilentTarget[] {
+  get silent(): readonly UnresponsiveTarget[] {
     return this.#answers?.silent ?? this.#silent
   }
 
@@ -37,8 +37,11 @@ export class Inquiry {
    * Takes over what a fresh seal names as unresponsive, so that this phase does not wait for it
    * again.
    */
-  noteSilence(seal: { silent?: readonly SilentTarget[]; issuedAt: number } | undefined): void {
-    if (seal?.silent && this.#options.now() < seal.issuedAt + SILENCE_MS) this.#silent = seal.silent
+  noteUnresponsive(
+    seal: { silent?: readonly UnresponsiveTarget[]; issuedAt: number } | undefined,
+  ): void {
+    if (seal?.silent && this.#options.now() < seal.issuedAt + BREAKER_OPEN_MS)
+      this.#silent = seal.silent
   }
 
   /** True once any question could not be answered. */
@@ -61,9 +64,9 @@ export class Inquiry {
     return (await this.#load()).resolveOnce(image, policy, signal)
   }
 
-  /** Answers the questions and enters the answers, failures included, in the ledger. */
-  async settle(questions: readonly Question[], ledger: CallLedger): Promise<void> {
-    await (await this.#load()).settle(questions, ledger)
+  /** Answers the questions and enters the answers, failures included, in the call cache. */
+  async settle(questions: readonly Question[], callCache: CallCache): Promise<void> {
+    await (await this.#load()).settle(questions, callCache)
   }
 
   /** A namespace of the cluster, for policies that read it. */

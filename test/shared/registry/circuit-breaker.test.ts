@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import type { UnresponsiveTarget } from '#shared/registry/circuit-breaker.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
-import type { SilentTarget } from '#shared/registry/silence.ts'
 import { never } from './setup.ts'
 
 const HOST = 'registry.example.com'
@@ -24,7 +24,7 @@ function registryThatStalls(stalls: RegExp) {
     now: () => now,
     credentials: async () => undefined,
   })
-  const ask = (repository: string, silent: SilentTarget[] = []) =>
+  const ask = (repository: string, silent: UnresponsiveTarget[] = []) =>
     client
       .session(never(), { cluster: 'prod', silent, timeMs: 5000 })
       .manifest({ host: HOST, repository }, '1')

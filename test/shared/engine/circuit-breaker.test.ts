@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { SILENCE_MS } from '#shared/limits/registry.ts'
+import { BREAKER_OPEN_MS } from '#shared/limits/registry.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
@@ -87,7 +87,7 @@ describe('a registry that lets a call wait and says nothing', () => {
     stalls = undefined
     const verdicts = []
     for (let step = 0; step < 4; step++) {
-      world.clock.now += SILENCE_MS / 4
+      world.clock.now += BREAKER_OPEN_MS / 4
       verdicts.push((await admit(engine, podWith([signed.pinned]))).validated.allowed)
     }
     expect(verdicts).toEqual([false, false, false, true])

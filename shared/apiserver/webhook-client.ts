@@ -44,4 +44,4 @@ export type HookReply = {
  * Answers calls in place of the network, and never throws. The chain's clock advances by the `ms`
  * of a reply; one that reaches `timeoutMs` counts as a timeout.
  */
-export type Answerer = (call: HookCall) => Promise<HookReply>
+export type WebhookClient = (call: HookCall) => Promise<HookReply>

@@ -15,12 +15,12 @@ const HTTP_CODES: Partial<Record<ErrorCode, ErrorCode>> = {
 }
 
 /** Gives an error of the guarded fetch its `CLUSTER_*` code. Other errors pass through. */
-export function asClusterFault(thrown: unknown): unknown {
+export function asClusterError(thrown: unknown): unknown {
   return recoded(thrown, CLUSTER_CODES)
 }
 
 /** Gives an error of the guarded fetch its `HTTP_*` code. Other errors pass through. */
-export function asHttpFault(thrown: unknown): unknown {
+export function asHttpError(thrown: unknown): unknown {
   return recoded(thrown, HTTP_CODES)
 }
 

@@ -1,22 +1,22 @@
-import { countedFaults } from '#cli/files/faults.ts'
-import type { InputFault } from '#shared/apiserver/source.ts'
+import { countErrors } from '#cli/files/errors.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
 import { editDistance } from '#shared/edit-distance.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_LISTED_FAULTS } from '#shared/limits/review.ts'
+import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 
 export function badInput(message: string): AdmissionError {
   return new AdmissionError('CONFIG_INVALID', message)
 }
 
-/** Throws `CONFIG_INVALID` with the place of each fault, if there is any. */
-export function refuseFaults(found: readonly InputFault[]): void {
+/** Throws `CONFIG_INVALID` with the place of each error, if there is any. */
+export function throwIfErrors(found: readonly InputError[]): void {
   if (found.length === 0) return
-  const faults = found.slice(0, MAX_LISTED_FAULTS).map(({ place, message }) => ({
+  const errors = found.slice(0, MAX_LISTED_ERRORS).map(({ place, message }) => ({
     path: place ? `${place.file}:${place.line}:${place.column}` : 'input',
     message,
   }))
-  const first = found.length > faults.length ? `; the first ${faults.length}:` : ''
-  throw new AdmissionError('CONFIG_INVALID', `${countedFaults(found)}${first}`, { faults })
+  const first = found.length > errors.length ? `; the first ${errors.length}:` : ''
+  throw new AdmissionError('CONFIG_INVALID', `${countErrors(found)}${first}`, { errors })
 }
 
 /** Comparing names takes quadratic time, and their start is enough to rank them. */

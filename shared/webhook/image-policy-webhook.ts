@@ -1,10 +1,10 @@
-import type { Fault } from '../errors.ts'
+import type { Diagnostic } from '../errors.ts'
 import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits/review.ts'
-import { urlFaults } from './client-config.ts'
+import { urlErrors } from './client-config.ts'
 import { type CallerCredential, userOf } from './kubeconfig-user.ts'
 
 /** What the review plugin (ImagePolicyWebhook) needs in order to send image reviews. */
-export interface ReviewPluginTarget {
+export interface ImagePolicyWebhookTarget {
   /** `<endpoint>/v1/<cluster>/<token>/image-review`. */
   url: string
   /** Absolute path of the folder that holds these files on the API server's host. */
@@ -18,7 +18,7 @@ export interface ReviewPluginTarget {
 }
 
 /** The `imagePolicy` block of the ImagePolicyWebhook configuration. */
-export interface ReviewPluginConfig {
+export interface ImagePolicyWebhookConfig {
   kubeConfigFile: string
   /** Seconds; -1 disables caching. */
   allowTTL: number
@@ -42,11 +42,11 @@ const MAX_RETRY_BACKOFF_MS = 300_000
 const DISABLED = -1
 
 /** The `imagePolicy` block for a cluster. It sets every field explicitly and fails closed. */
-export function reviewPluginConfig({
+export function imagePolicyWebhookConfig({
   folder,
   allowTTLSeconds = DEFAULT_ALLOW_TTL_SECONDS,
   denyTTLSeconds = DEFAULT_DENY_TTL_SECONDS,
-}: ReviewPluginTarget): ReviewPluginConfig {
+}: ImagePolicyWebhookTarget): ImagePolicyWebhookConfig {
   return {
     kubeConfigFile: `${folder}/${REVIEW_PLUGIN_KUBECONFIG}`,
     // The plugin reads 0 as "use the default".
@@ -58,7 +58,7 @@ export function reviewPluginConfig({
 }
 
 /** The plugin's kubeconfig. Its `server` URL is called verbatim and holds the cluster's token. */
-export function reviewPluginKubeconfig(options: ReviewPluginTarget): object {
+export function imagePolicyWebhookKubeconfig(options: ImagePolicyWebhookTarget): object {
   const { url, caBundle } = options
   const cluster = {
     server: url,
@@ -75,24 +75,27 @@ export function reviewPluginKubeconfig(options: ReviewPluginTarget): object {
 }
 
 /** All settings that would stop the API server from starting, or that it accepts but are unsafe. */
-export function reviewPluginFaults(policy: ReviewPluginConfig, url: string): Fault[] {
+export function imagePolicyWebhookErrors(
+  policy: ImagePolicyWebhookConfig,
+  url: string,
+): Diagnostic[] {
   const { kubeConfigFile, allowTTL, denyTTL, retryBackoff, defaultAllow } = policy
-  const faults: Fault[] = urlFaults(url).map((message) => ({ path: 'server', message }))
+  const errors: Diagnostic[] = urlErrors(url).map((message) => ({ path: 'server', message }))
   const add = (name: string, message: string | undefined) => {
-    if (message !== undefined) faults.push({ path: `imagePolicy.${name}`, message })
+    if (message !== undefined) errors.push({ path: `imagePolicy.${name}`, message })
   }
   if (kubeConfigFile === '') add('kubeConfigFile', 'Required value')
-  add('allowTTL', ttlFault(allowTTL))
-  add('denyTTL', ttlFault(denyTTL))
-  add('retryBackoff', backoffFault(retryBackoff))
+  add('allowTTL', ttlError(allowTTL))
+  add('denyTTL', ttlError(denyTTL))
+  add('retryBackoff', backoffError(retryBackoff))
   if (defaultAllow) {
     add('defaultAllow', 'Invalid value: true: pods would be admitted whenever nobody answers')
   }
-  return faults
+  return errors
 }
 
 /** The lower bound is exclusive. Fractions are rejected because the field is an integer. */
-function ttlFault(seconds: number): string | undefined {
+function ttlError(seconds: number): string | undefined {
   if (seconds === 0 || seconds === DISABLED) return undefined
   const isValid =
     Number.isInteger(seconds) && seconds > 1 && seconds <= MAX_IMAGE_REVIEW_TTL_SECONDS
@@ -101,7 +104,7 @@ function ttlFault(seconds: number): string | undefined {
     : `valid value is between 1s and 30m0s, got ${goDuration(seconds * 1000)}`
 }
 
-function backoffFault(ms: number): string | undefined {
+function backoffError(ms: number): string | undefined {
   if (ms === 0 || ms === DISABLED) return undefined
   const isValid = Number.isInteger(ms) && ms > 0 && ms <= MAX_RETRY_BACKOFF_MS
   return isValid ? undefined : `valid value is between 1ns and 5m0s, got ${goDuration(ms)}`

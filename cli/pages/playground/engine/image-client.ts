@@ -1,7 +1,7 @@
 import { toReview } from '#shared/admission/response.ts'
 import { parseReview } from '#shared/admission/review.ts'
-import type { Answerer, HookCall, HookReply } from '#shared/apiserver/answerer.ts'
-import type { InputFault } from '#shared/apiserver/source.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
+import type { HookCall, HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
@@ -11,14 +11,17 @@ const BY = 'Countersign in this page'
 const OFFLINE =
   'An image policy needs a registry or a cluster, which this page cannot reach. countersign simulate runs it in full.'
 
-interface ImageAnswerer {
-  answer: Answerer
+interface ImageWebhookClient {
+  answer: WebhookClient
   startRequest(): void
-  notes(): InputFault[]
+  notes(): InputError[]
 }
 
 /** Answers with Countersign's engine, unless that reaches for anything outside the request. */
-export function imageAnswerer(policies: readonly CompiledPolicy[], now: number): ImageAnswerer {
+export function createImageClient(
+  policies: readonly CompiledPolicy[],
+  now: number,
+): ImageWebhookClient {
   let wasOffline = false
   // Validate would refuse the tags that mutate could not pin, which a cluster would not see.
   let isUnpinned = false

@@ -1,15 +1,19 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
-import { REGISTRY_CALL_TIMEOUT_MS, SILENCE_MS, SILENT_AFTER_MS } from '../limits/registry.ts'
+import {
+  BREAKER_OPEN_MS,
+  REGISTRY_CALL_TIMEOUT_MS,
+  UNRESPONSIVE_AFTER_MS,
+} from '../limits/registry.ts'
 import { ANSWERED } from '../timeout.ts'
 
 /** What did not answer, as `SERVICE` or `SERVICE REPOSITORY`, and how long a call waited for it. */
-export type SilentTarget = readonly [name: string, waitedMs: number]
+export type UnresponsiveTarget = readonly [name: string, waitedMs: number]
 
 /** The requesting cluster, and what timed out in an earlier webhook of the request. */
 export interface Requester {
   cluster: string
-  silent: readonly SilentTarget[]
+  silent: readonly UnresponsiveTarget[]
   /** The request's time budget. */
   timeMs: number | undefined
 }
@@ -35,7 +39,7 @@ export interface BreakerCall<T> {
 }
 
 /** One request's view of the circuit breaker. */
-export interface Silence {
+export interface CircuitBreaker {
   /** Milliseconds waited, by name: what timed out here or is known to be unresponsive. */
   readonly targets: ReadonlyMap<string, number>
   /** Records that a call was answered, with any status. */
@@ -69,7 +73,7 @@ interface BreakerState {
  * One such wait does not tell a hanging repository from a registry that is down. So the next call
  * about another repository pings the service first, which is cut off as a whole if that fails too.
  */
-export function rememberSilence(now: () => number): (requester: Requester) => Silence {
+export function createCircuitBreakers(now: () => number): (requester: Requester) => CircuitBreaker {
   const state: BreakerState = {
     now,
     silent: new Cache(),
@@ -77,14 +81,14 @@ export function rememberSilence(now: () => number): (requester: Requester) => Si
     answers: new Cache(),
     sequence: 0,
   }
-  return (requester) => new RequestSilence(state, requester)
+  return (requester) => new RequestCircuitBreaker(state, requester)
 }
 
-class RequestSilence implements Silence {
+class RequestCircuitBreaker implements CircuitBreaker {
   readonly targets: Map<string, number>
   readonly #state: BreakerState
   readonly #cluster: string
-  readonly #reported: readonly SilentTarget[]
+  readonly #reported: readonly UnresponsiveTarget[]
   /** Shorter waits of others do not count for this request. */
   readonly #enoughMs: number
   readonly #pings = new Map<string, Promise<void>>()
@@ -95,7 +99,7 @@ class RequestSilence implements Silence {
     // A request with a much longer timeout tries anyway: a webhook with a short one must not mark a
     // slow registry as down for all.
     this.#enoughMs =
-      Math.min(timeMs ?? REGISTRY_CALL_TIMEOUT_MS, REGISTRY_CALL_TIMEOUT_MS) - SILENT_AFTER_MS
+      Math.min(timeMs ?? REGISTRY_CALL_TIMEOUT_MS, REGISTRY_CALL_TIMEOUT_MS) - UNRESPONSIVE_AFTER_MS
     this.#reported = silent.filter(([, waitedMs]) => waitedMs >= this.#enoughMs)
     this.targets = new Map(this.#reported)
   }
@@ -123,7 +127,7 @@ class RequestSilence implements Silence {
       return await call.run()
     } catch (thrown) {
       const waitedMs = Math.floor(now() - since)
-      if (waitedMs < SILENT_AFTER_MS || signal?.reason === ANSWERED) throw thrown
+      if (waitedMs < UNRESPONSIVE_AFTER_MS || signal?.reason === ANSWERED) throw thrown
       if (!this.#isHeardSince(nameOf(target), sequence)) this.#cutOff(nameOf(target), waitedMs)
       if (!this.#isHeardSince(target.service, sequence)) {
         this.#remember(suspects, target.service, waitedMs)
@@ -178,7 +182,7 @@ class RequestSilence implements Silence {
   #remember(waits: Cache<number>, name: string, waitedMs: number): number {
     const [key, now] = [this.#keyOf(name), this.#state.now()]
     const longestMs = Math.max(waitedMs, waits.get(key, now) ?? 0)
-    waits.set(key, longestMs, now + SILENCE_MS)
+    waits.set(key, longestMs, now + BREAKER_OPEN_MS)
     return longestMs
   }
 

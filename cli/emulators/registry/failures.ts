@@ -1,5 +1,5 @@
-/** A fault that can be injected into a local registry. */
-export type RegistryFault =
+/** An error that can be injected into a local registry. */
+export type InjectedFailure =
   /** The connection is cut without an answer. */
   | { kind: 'down' }
   /** The request is read and never answered. */
@@ -22,25 +22,25 @@ export type RegistryFault =
   /** A tag that resolves to the next of these digests on each request, and stays on the last. */
   | { kind: 'moving-tag'; digests: readonly string[] }
 
-/** Which requests a fault affects, and how many; by default all until it is removed. */
-export interface FaultScope {
+/** Which requests an error affects, and how many; by default all until it is removed. */
+export interface FailureScope {
   /** Tested against `GET /v2/app/manifests/latest`, `GET /token`. */
   on?: RegExp
   times?: number
 }
 
-/** The faults of one registry, switched on and off while it runs. */
-export class RegistryFaults {
+/** The errors of one registry, switched on and off while it runs. */
+export class InjectedFailures {
   readonly #rules: {
-    fault: RegistryFault
+    error: InjectedFailure
     on: RegExp | undefined
     left: number
     struck: number
   }[] = []
 
-  /** Adds a fault and returns a function that removes it. The earliest matching fault wins. */
-  add(fault: RegistryFault, scope: FaultScope = {}): () => void {
-    const rule = { fault, on: scope.on, left: scope.times ?? Number.POSITIVE_INFINITY, struck: 0 }
+  /** Adds an error and returns a function that removes it. The earliest matching error wins. */
+  add(error: InjectedFailure, scope: FailureScope = {}): () => void {
+    const rule = { error, on: scope.on, left: scope.times ?? Number.POSITIVE_INFINITY, struck: 0 }
     this.#rules.push(rule)
     return () => {
       rule.left = 0
@@ -51,17 +51,17 @@ export class RegistryFaults {
     this.#rules.length = 0
   }
 
-  /** The fault for this request, if any. Uses up one of its `times`. */
-  strike(request: string): RegistryFault | undefined {
+  /** The error for this request, if any. Uses up one of its `times`. */
+  strike(request: string): InjectedFailure | undefined {
     const rule = this.#rules.find(
       ({ on, left }) => left > 0 && (on === undefined || on.test(request)),
     )
     if (rule === undefined) return undefined
     rule.left--
-    const { fault } = rule
+    const { error } = rule
     const passed = rule.struck++
-    if (fault.kind !== 'moving-tag') return fault
+    if (error.kind !== 'moving-tag') return error
     // Its first digest is the one for this request.
-    return { ...fault, digests: fault.digests.slice(Math.min(passed, fault.digests.length - 1)) }
+    return { ...error, digests: error.digests.slice(Math.min(passed, error.digests.length - 1)) }
   }
 }

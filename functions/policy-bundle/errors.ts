@@ -16,7 +16,7 @@ export function unavailable(reason: string, cause?: unknown): AdmissionError {
  * Maps an error during a refresh to `POLICY_BUNDLE_REFUSED`, or to `POLICY_BUNDLE_UNAVAILABLE` with
  * the source named once.
  */
-export function asBundleFault(thrown: unknown, where: string): AdmissionError {
+export function asBundleError(thrown: unknown, where: string): AdmissionError {
   if (!(thrown instanceof AdmissionError)) {
     // The platform's message may contain the URL with its query.
     return unavailable(`${where}: connection failed${networkCodeOf(thrown)}`, thrown)

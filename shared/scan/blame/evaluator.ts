@@ -17,27 +17,27 @@ import {
 import { type LoopForm, READS, type Term } from './terms.ts'
 
 /** What all inquiries into one policy share. */
-export interface InquirySetup {
+export interface FieldEvaluatorSetup {
   minor: number
   variables: readonly NamedProgram[]
   /** Handed in because conditions and values contain each other. */
-  explain(inquiry: FieldInquiry, term: Term, wanted: boolean): Blame | undefined
+  explain(evaluator: FieldEvaluator, term: Term, wanted: boolean): Blame | undefined
 }
 
 const EXHAUSTED = new CelError('the explanation is too costly')
 
 /** Evaluates the terms of a validation on one object, within one budget. */
-export class FieldInquiry {
+export class FieldEvaluator {
   readonly root: TracedField
   /** Of loop variables by their name, and of the policy's variables by their term. */
   readonly origins = new Map<string | Term, ValueOrigin>()
-  readonly #setup: InquirySetup
+  readonly #setup: FieldEvaluatorSetup
   readonly #activation: Record<string, unknown>
   readonly #options: { budget: Budget; host?: Host }
   readonly #quotable: number
   #steps = 0
 
-  constructor(setup: InquirySetup, input: ExpressionInput, authorizer: Host | undefined) {
+  constructor(setup: FieldEvaluatorSetup, input: ExpressionInput, authorizer: Host | undefined) {
     // A single authorization check costs more than the usual budget.
     this.#options = authorizer
       ? { budget: { limit: CEL_POLICY_COST, spent: 0 }, host: authorizer }
