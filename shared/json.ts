@@ -1,6 +1,6 @@
 import { fromUtf8, wellFormed } from './bytes.ts'
 import { AdmissionError } from './errors.ts'
-import { MAX_JSON_DEPTH } from './limits/documents.ts'
+import { MAX_JSON_DEPTH } from './limits/inputs.ts'
 
 /**
  * A JSON value as the engine holds it. Ordinary numbers are JavaScript numbers; an integer beyond 2^53 is a bigint and a

@@ -1,9 +1,11 @@
 import { LineCounter } from 'yaml'
 import { AdmissionError } from './errors.ts'
 import { type JsonValue, parseJson } from './json.ts'
-import { MAX_YAML_VALUES } from './limits/documents.ts'
 import { MAX_LISTED_ERRORS } from './limits/review.ts'
 import { parseNodes, readNodes } from './yaml/reader.ts'
+
+/** Values in one YAML document that is no policy, aliases expanded: an object of the largest size etcd takes has far fewer. */
+const MAX_YAML_VALUES = 1_000_000
 
 /**
  * The documents of a YAML text as the API server gets them from kubectl: YAML 1.1 with Go's rules for plain scalars (`yes` is

@@ -8,7 +8,7 @@ import {
   type YAMLParseError,
 } from 'yaml'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { MAX_YAML_ALIASES } from '#shared/limits/documents.ts'
+import { MAX_YAML_ALIASES } from '#shared/limits/inputs.ts'
 import { lookalikeErrors, lookalikesIn } from '#shared/yaml/lookalikes.ts'
 import { indentingTabs } from '#shared/yaml/tabs.ts'
 import { countErrors } from './errors.ts'

@@ -1,7 +1,7 @@
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
-import { PUSH_TIMEOUT_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
+import { SIGNING_TRIES } from '#shared/limits/signing.ts'
 import type { CredentialsPort, FetchPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createAuth } from '#shared/registry/auth.ts'
@@ -12,6 +12,9 @@ import {
   type GuardedFetchOptions,
   type GuardedResponse,
 } from '#shared/registry/fetch.ts'
+
+/** One registry request of a signer, milliseconds: enough to upload a large SBOM over a slow line. */
+const PUSH_TIMEOUT_MS = 120_000
 
 /** Where to push: a repository of a registry, with the login when it wants one. */
 export interface PushTarget {

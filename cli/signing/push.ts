@@ -1,10 +1,13 @@
 import { createHash } from 'node:crypto'
 import { AdmissionError } from '#shared/errors.ts'
-import { MANIFEST_RETRY_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
+import { SIGNING_TRIES } from '#shared/limits/signing.ts'
 import { errorCodeOf, type GuardedResponse } from '#shared/registry/fetch.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { wait } from '#shared/timeout.ts'
 import { expectSuccess, type PushTarget, send } from './connection.ts'
+
+/** The pause before a manifest whose blob was not found is pushed again, milliseconds: far below `MIN_SETTLE_MS`. */
+const MANIFEST_RETRY_MS = 50
 
 /** A layer of an artifact, by its content. */
 export interface PushedLayer {

@@ -1,16 +1,17 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { canonicalJson, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import {
-  MAX_SETTLE_MS,
-  MAX_SETTLE_ROUNDS,
-  MIN_SETTLE_MS,
-  SETTLE_FACTOR,
-} from '#shared/limits/signing.ts'
+import { MAX_SETTLE_ROUNDS, MIN_SETTLE_MS } from '#shared/limits/signing.ts'
 import { ACCEPT_MANIFESTS, readManifest } from '#shared/registry/manifest.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { wait } from '#shared/timeout.ts'
 import { expectSuccess, type PushTarget, send } from './connection.ts'
 import { pushManifest } from './push.ts'
+
+/** On a slow registry that wait is this many times as long as our own read and write took. */
+const SETTLE_FACTOR = 4
+
+/** The longest such wait, milliseconds. */
+const MAX_SETTLE_MS = 10_000
 
 /** The manifest under a shared tag. */
 export interface TagShape {

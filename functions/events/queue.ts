@@ -1,10 +1,13 @@
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { MAX_QUEUED_EVENTS, SINK_PAUSE_MS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
+import { MAX_QUEUED_EVENTS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import type { LogPort } from '#shared/ports.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { DeliveryError, type Sink } from './delivery.ts'
+
+/** A sink is left alone this long after a delivery failed, milliseconds: the next request must not wait for it again. */
+export const SINK_PAUSE_MS = 10_000
 
 export interface QueueOptions {
   /** Epoch milliseconds. */

@@ -5,12 +5,17 @@ import {
   DEADLINE_RESERVE_MS,
   MAX_REVIEW_MEMORY_BYTES,
   REVIEW_MEMORY_SHARE,
-  SLOW_BODY_MS,
   SMALL_REVIEW_BYTES,
 } from '#shared/limits/review.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { DeadlineVariables } from './deadline.ts'
 import type { Env } from './http.ts'
+
+/**
+ * A body that is incomplete after this long gives up its memory when another review needs it,
+ * milliseconds: an API server sends the largest object in less.
+ */
+export const SLOW_BODY_MS = 1000
 
 export interface ConcurrencyOptions {
   /** All apps of an instance share it. */

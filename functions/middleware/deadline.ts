@@ -2,16 +2,22 @@ import type { MiddlewareHandler } from 'hono'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
-  DEADLINE_GRACE_MS,
   DEADLINE_RESERVE_MS,
   DEFAULT_TIMEOUT_SECONDS,
   MAX_TIMEOUT_SECONDS,
-  MIN_DEADLINE_MS,
-  TIMEOUT_ROUNDING_MS,
 } from '#shared/limits/review.ts'
 import { ANSWERED } from '#shared/timeout.ts'
 import type { AuthenticateVariables } from './authenticate.ts'
 import type { Env } from './http.ts'
+
+/** The part of the reserve in which aborted work may still report its result, milliseconds. */
+const DEADLINE_GRACE_MS = 100
+
+/** The API server rounds `?timeout=` up to a whole second, so up to this much of it may not exist. Milliseconds. */
+const TIMEOUT_ROUNDING_MS = 1000
+
+/** A deadline is never shorter than this: enough to answer from the seal or to say why not. Milliseconds. */
+const MIN_DEADLINE_MS = 150
 
 export interface DeadlineOptions {
   /** The platform's timer when absent. */

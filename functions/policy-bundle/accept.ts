@@ -3,12 +3,14 @@ import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { sha256, toHex } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { POLICY_BUNDLE_SKEW_MS } from '#shared/limits/policy-bundle.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, draftOf, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
 import { refused } from './errors.ts'
 import { type Audience, audienceOf, type PolicyPayload, readPayload } from './payload.ts'
+
+/** Clock difference between whoever signs a policy bundle and a function, milliseconds. */
+const POLICY_BUNDLE_SKEW_MS = 300_000
 
 /** A policy bundle that has passed every check. */
 export interface Accepted {

@@ -1,5 +1,10 @@
 import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
-import { SHARED_BUNDLE_RETRY_MS } from '#shared/limits/policy-bundle.ts'
+
+/**
+ * Pause before a worker of a server tries again to verify the server's policy bundle, milliseconds.
+ * It denies meanwhile, and each try may call a key service.
+ */
+const SHARED_BUNDLE_RETRY_MS = 1000
 
 /** What catching up needs from the refresher. */
 export interface Follower {

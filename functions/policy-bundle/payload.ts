@@ -3,10 +3,12 @@ import { type PackedPolicies, unpackPolicies } from '#functions/deployment/deplo
 import { endpointsOf } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
-import { MAX_POLICY_BUNDLE_VALUES } from '#shared/limits/policy-bundle.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './errors.ts'
 import { policyError } from './shape/policy.ts'
+
+/** Values in it: an expression of fifty characters has about two hundred. */
+const MAX_POLICY_BUNDLE_VALUES = 1_000_000
 
 /** DSSE payload type of a policy bundle. */
 export const PAYLOAD_TYPE = 'application/vnd.countersign.policies.v1+json'

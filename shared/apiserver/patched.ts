@@ -1,11 +1,17 @@
 import { applyPatch } from '../admission/patch.ts'
 import { type JsonObject, parseJson, stringifyJson } from '../json.ts'
-import { MAX_MUTATOR_PATCH_OPERATIONS, MAX_PATCHED_CHARS } from '../limits/api-server.ts'
+import { MAX_PATCHED_CHARS } from '../limits/api-server.ts'
 import { typeMetaOf } from './api-version.ts'
 import { type Catalog, DecodeError, type ServedKind } from './catalog.ts'
 import { asEncoded } from './encode.ts'
 import { stringAt } from './fields.ts'
 import { internalError, plainError, tooLargeToStore } from './status.ts'
+
+/**
+ * Operations in the patch of a webhook or policy. The API server has no such bound, but each
+ * insertion may move a whole list.
+ */
+const MAX_MUTATOR_PATCH_OPERATIONS = 50_000
 
 const MANAGED_FIELDS = /^\/metadata\/managedFields(\/|$)/
 

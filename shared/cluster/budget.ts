@@ -1,7 +1,9 @@
 import pLimit from 'p-limit'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
-import { MAX_CONTEXT_CONCURRENCY } from '../limits/cluster.ts'
 import type { CallContext } from '../registry/fetch.ts'
+
+/** Requests of one review to its cluster and of its policies that are under way at once, beside those to registries. */
+const MAX_CONTEXT_CONCURRENCY = 2
 
 /** Per-review limits on one kind of outbound call: to the API server, or by policies over HTTP. */
 export interface CallLimits {

@@ -2,12 +2,9 @@ import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
 import { decodeJson, getOwn, isJsonObject } from '../json.ts'
 import {
-  CLUSTER_CALL_TIMEOUT_MS,
-  DISCOVERY_TTL_MS,
   MAX_CACHED_NAMESPACE_BYTES,
   MAX_CACHED_NAMESPACES,
   MAX_CLUSTER_ANSWER_BYTES,
-  MAX_CLUSTER_VALUES,
   NAMESPACE_TTL_MS,
 } from '../limits/cluster.ts'
 import type { FetchPort } from '../ports.ts'
@@ -21,6 +18,18 @@ import { asClusterError, refusal, unusable } from './errors.ts'
 import { collectionPath, groupPath, labelQuery, objectPath } from './path.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'
+
+/** Values in one answer of an API server. */
+const MAX_CLUSTER_VALUES = 200_000
+
+/**
+ * Timeout of one request to an API server, milliseconds: that server is itself waiting for this
+ * admission.
+ */
+const CLUSTER_CALL_TIMEOUT_MS = 3000
+
+/** How long API discovery is cached, milliseconds: kinds do not change their resource names. */
+const DISCOVERY_TTL_MS = 600_000
 
 export interface ClusterOptions {
   /** `https://host[:port]`. */

@@ -3,7 +3,6 @@ import { withDoubles } from '../cel/doubles.ts'
 import { AdmissionError } from '../errors.ts'
 import { decodeJson, goJson, isJsonObject, type JsonValue, setOwn } from '../json.ts'
 import {
-  HTTP_CALL_TIMEOUT_MS,
   MAX_HTTP_ANSWER_BYTES,
   MAX_HTTP_HEADER_CHARS,
   MAX_HTTP_HEADERS,
@@ -14,6 +13,9 @@ import { type CallContext, createGuardedFetch, type GuardedRequest } from '../re
 import { asHttpError } from './errors.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
+
+/** One request of a policy without an answer, milliseconds. */
+const HTTP_CALL_TIMEOUT_MS = 5000
 
 export interface HttpOptions {
   fetch: FetchPort

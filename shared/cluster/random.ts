@@ -1,7 +1,9 @@
 import { compileRegex } from '../cel/regex/engine.ts'
 import type { RegexNode } from '../cel/regex/node.ts'
 import { parse } from '../cel/regex/parse.ts'
-import { MAX_RANDOM_CHARS } from '../limits/cluster.ts'
+
+/** A text that `random` makes, characters. */
+const MAX_RANDOM_CHARS = 1024
 
 /** Returns a uniformly distributed integer in [0, `bound`). */
 export type Draw = (bound: number) => number

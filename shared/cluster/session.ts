@@ -1,11 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import type { JsonValue } from '../json.ts'
-import {
-  MAX_CLUSTER_CALLS,
-  MAX_CLUSTER_REVIEW_BYTES,
-  MAX_HTTP_CALLS,
-  MAX_HTTP_REVIEW_BYTES,
-} from '../limits/cluster.ts'
+import { MAX_CLUSTER_REVIEW_BYTES, MAX_HTTP_REVIEW_BYTES } from '../limits/cluster.ts'
 import { CallBudget } from './budget.ts'
 import type {
   ClusterSession,
@@ -15,6 +10,15 @@ import type {
   HttpClient,
   JsonRecord,
 } from './types.ts'
+
+/**
+ * Requests of one review to its cluster's API server: a policy that needs more is scanning the
+ * cluster.
+ */
+export const MAX_CLUSTER_CALLS = 50
+
+/** Requests of policies (`http.get`, `http.post`) in one review. */
+const MAX_HTTP_CALLS = 20
 
 /** A host call that is not about images: `resource.*`, `http.*`, time, random, YAML or gzip. */
 export interface ContextCall {

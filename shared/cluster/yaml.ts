@@ -1,6 +1,6 @@
 import { withDoubles } from '../cel/doubles.ts'
 import type { JsonValue } from '../json.ts'
-import { MAX_POLICY_BYTES } from '../limits/documents.ts'
+import { MAX_POLICY_BYTES } from '../limits/inputs.ts'
 import { parseYaml } from '../yaml.ts'
 
 /**

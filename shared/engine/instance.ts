@@ -1,7 +1,6 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { Cache } from '../cache.ts'
 import type { ContextPorts } from '../cluster/types.ts'
-import { MAX_RESOLVED_ATTESTORS } from '../limits/signature.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { KeyRing } from '../seal/types.ts'
@@ -10,6 +9,12 @@ import { Resolver } from './host-calls/resolver.ts'
 import type { Live } from './host-calls/types.ts'
 import { policiesFor } from './selection.ts'
 import type { EngineCall } from './types.ts'
+
+/**
+ * Attestors built from expressions that one isolate caches: few, since each may hold fields of that
+ * size.
+ */
+const MAX_RESOLVED_ATTESTORS = 100
 
 /** The policies and ports of an engine. */
 export interface EngineOptions {

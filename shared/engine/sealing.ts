@@ -1,7 +1,6 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { pinnedDigest } from '../image/pin.ts'
-import { MAX_UNRESPONSIVE_TARGETS } from '../limits/registry.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
 import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import type { UnresponsiveTarget } from '../registry/circuit-breaker.ts'
@@ -19,6 +18,9 @@ import type { EngineOptions } from './instance.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
 import { recordKey, ruleOf } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
+
+/** Silent repositories and registries that one seal names: more than a review has time to wait for. */
+const MAX_UNRESPONSIVE_TARGETS = 20
 
 export interface SealingOptions {
   callCache: CallCache

@@ -9,27 +9,6 @@ export const WRITE_TIMEOUT_MS = 34_000
 /** A request body, bytes: the API server's own bound. */
 export const MAX_SERVER_BODY_BYTES = 3 * MIB
 
-/** Operations in a client's JSON patch: the API server's own bound. */
-export const MAX_CLIENT_PATCH_OPERATIONS = 10_000
-
-/**
- * Operations in the patch of a webhook or policy. The API server has no such bound, but each
- * insertion may move a whole list.
- */
-export const MAX_MUTATOR_PATCH_OPERATIONS = 50_000
-
-/**
- * JSON values in all answers of one request and in the objects that they patch: a few seconds of
- * work, and enough for a thousand patches of a large Pod.
- */
-export const MAX_WEBHOOK_VALUES = 600_000
-
-/** JSON text that counts as one such value, characters: about what a value takes with its key. */
-export const CHARS_PER_VALUE = 16
-
-/** Validating webhooks that are really waited for at once: all their answers are in memory. */
-export const MAX_PARALLEL_CALLS = 32
-
 /** A webhook's answer that is read as YAML, characters: the parser needs up to 1 KB for each. */
 export const MAX_YAML_REPLY_CHARS = 64 * KIB
 
@@ -46,11 +25,19 @@ export const MAX_PATCHED_CHARS = 8 * MIB
 export const MAX_WEBHOOK_RETRIES = 10
 export const MAX_WEBHOOK_REDIRECTS = 10
 
-/** An error response's body as it is quoted in a message, characters: client-go's bound. */
-export const MAX_QUOTED_BODY_CHARS = 2048
+import { KIB } from './units.ts'
+
+/** The `valueExpression` of an audit annotation, bytes; the API server's limit. */
+export const MAX_VALUE_EXPRESSION_BYTES = 5 * KIB
+
+/** The value of a policy's audit annotation, bytes; the API server cuts off the rest. */
+export const MAX_POLICY_ANNOTATION_BYTES = 10 * KIB
+
+/** The result of a `messageExpression`, bytes; the API server discards a longer one. */
+export const MAX_POLICY_MESSAGE_BYTES = 5 * KIB
 
 /**
- * Attempts to write an object that keeps changing. The API server goes on until the request times
- * out, which in simulated time may be never.
+ * Cost of all expressions of one request. Budgets are per binding and parameter object, so only the
+ * 34 seconds of a write bound their sum, and Kubernetes reckons ten million to the second.
  */
-export const MAX_WRITE_ATTEMPTS = 10
+export const MAX_REQUEST_CEL_COST = 340_000_000

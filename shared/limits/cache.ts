@@ -9,6 +9,3 @@ export const MAX_CACHE_ENTRIES = 2000
 
 /** The digest that a tag is pinned to, milliseconds: the Pods of one rollout arrive within it. */
 export const TAG_TTL_MS = 10_000
-
-/** The most that the config may make of it, milliseconds: a pipeline moves a tag and deploys it. */
-export const MAX_TAG_TTL_MS = 60_000

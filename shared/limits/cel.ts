@@ -1,19 +1,10 @@
 import { KIB, MIB } from './units.ts'
 
-/** CEL: cost of one evaluation, the API server's PerCallLimit. */
-export const CEL_PER_CALL_COST = 1_000_000
-
 /** CEL: cost of all evaluations of one policy for one request, the API server's RuntimeCELCostBudget. */
 export const CEL_POLICY_COST = 10_000_000
 
 /** CEL: cost of all match conditions of one policy for one request, the API server's matchConditions budget. */
 export const CEL_MATCH_CONDITIONS_COST = 2_500_000
-
-/**
- * CEL: work of one evaluation that its cost does not pay for, units of about a nanosecond. Some calls of cost 1 read a whole
- * text; the API server relies on its deadline there, a synchronous evaluation needs a bound.
- */
-export const CEL_MAX_UNPAID_WORK = 1_000_000_000
 
 /** CEL: source of one expression, code points; cel-go's own parser limit. */
 export const CEL_MAX_EXPRESSION_CHARS = 100_000
@@ -29,9 +20,6 @@ export const CEL_MAX_NODES = 100_000
  * does so once for every level of nesting.
  */
 export const CEL_MAX_TYPE_SIZE = 1000
-
-/** CEL: comparisons of types while one expression is checked; the largest real policies need some thousands. */
-export const CEL_MAX_TYPE_STEPS = 10_000_000
 
 /**
  * `countersign cel`: programs cached for repeated expressions, and the longest expression cached,

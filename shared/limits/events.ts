@@ -30,23 +30,8 @@ export const REPORT_MAX_BATCH_BYTES = 64 * MIB
 /** `countersign report`: levels of JSON, text and compression around an event. A subscription through Kinesis has ten. */
 export const REPORT_MAX_NESTING = 24
 
-/** `countersign report`: unreadable places that are named; the others are counted. */
-export const REPORT_NAMED_ERRORS = 5
-
-/** `countersign report`: reviews by which a decision line and its events may be apart in a log. A function writes them together, so only other instances get between them. */
-export const REPORT_PAIRING_REVIEWS = 1000
-
-/** `countersign report`: results of one report, about three kilobytes each in memory. */
-export const MAX_REPORT_RESULTS = 200_000
-
 /** `countersign report --html`: policies, clusters, images, registries or workloads that one table counts apart, under a kilobyte each in memory. */
 export const MAX_TALLIED_NAMES = 100_000
-
-/** `countersign report --html`: rows of one table on the page, worst first: other formats have everything. */
-export const MAX_TALLY_ROWS = 100
-
-/** `countersign report --html`: bars of the timeline, so that each is still visible on a phone. */
-export const MAX_TIMELINE_BARS = 100
 
 /** `countersign report --html`: recent reviews that are remembered at least, to count an event once however often it was delivered; about 400 bytes each. */
 export const REMEMBERED_REVIEWS = 100_000
@@ -58,11 +43,5 @@ export const EVENTBRIDGE_MAX_BYTES = 256 * KIB
 /** One delivery to a sink without an answer, milliseconds. */
 export const SINK_TIMEOUT_MS = 5000
 
-/** A sink is left alone this long after a delivery failed, milliseconds: the next request must not wait for it again. */
-export const SINK_PAUSE_MS = 10_000
-
 /** The answer of a sink that is read, bytes: PutEvents says which entries it took. */
 export const MAX_SINK_ANSWER_BYTES = 64 * KIB
-
-/** How long an answer that is ready is held for sinks on Lambda, where nothing runs after it, milliseconds. */
-export const EVENT_HOLD_MS = 200

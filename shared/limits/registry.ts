@@ -9,17 +9,8 @@ export const MAX_SESSION_BYTES = 16 * MIB
 /** Manifest, bytes: the registry API's own recommendation and notation's limit. */
 export const MAX_MANIFEST_BYTES = 4 * MIB
 
-/** Nesting of a manifest, levels: the specification needs six; readers of it may recurse. */
-export const MAX_MANIFEST_DEPTH = 64
-
 /** Values in one JSON document from a registry, however long it is. */
 export const MAX_DOCUMENT_VALUES = 100_000
-
-/**
- * Values allowed in such a document however short it is: more than an ordinary manifest or config
- * has.
- */
-export const MIN_DOCUMENT_VALUES = 1000
 
 /**
  * Bytes of such a document required per further value; real ones have thirty or more. A parsed
@@ -38,9 +29,6 @@ export const MAX_ATTESTATION_BYTES = 96 * MIB
 
 /** The same on Workers, where an isolate has 128 MB for everything. */
 export const MAX_WORKER_ATTESTATION_BYTES = 8 * MIB
-
-/** The slowest download of an attestation that is waited for, bytes per millisecond: 8 Mbit/s. */
-export const ATTESTATION_BYTES_PER_MS = 1000
 
 /** Signed payload of a cosign layer, bytes: real ones are under 1 KiB. */
 export const MAX_PAYLOAD_BYTES = MIB
@@ -70,12 +58,6 @@ export const MAX_CONCURRENT_CALLS = 6
 export const REGISTRY_CALL_TIMEOUT_MS = 5000
 
 /**
- * Wait for a web page that a registry redirects its referrers to, milliseconds: a firewall that lets
- * only the registry through must leave time for the fallback tag.
- */
-export const DETOUR_TIMEOUT_MS = 1000
-
-/**
  * A repository is marked silent after this long without an answer, milliseconds: registries answer in
  * tenths of a second, and a deadline may end a call early.
  */
@@ -93,12 +75,6 @@ export const BREAKER_OPEN_MS = 5000
  */
 export const PING_TIMEOUT_MS = 2000
 
-/** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
-export const MAX_SERVICE_NAME_CHARS = 300
-
-/** Silent repositories and registries that one seal names: more than a review has time to wait for. */
-export const MAX_UNRESPONSIVE_TARGETS = 20
-
 /** Tries of one registry or KMS call, the first included; only throttling and 5xx are tried again. */
 export const MAX_TRIES = 2
 
@@ -111,44 +87,14 @@ export const REGISTRY_TOKEN_TTL_MS = 60_000
 /** Registry tokens kept between reviews: those of attackers' registries may be as long as `MAX_TOKEN_BYTES`. */
 export const MAX_KEPT_TOKENS = 200
 
-/** A registry token is given up this long before it ends, milliseconds: it has to last for the requests it was fetched for. */
-export const REGISTRY_TOKEN_SLACK_MS = 10_000
-
 /** No registry token is kept longer, milliseconds, whatever `expires_in` says: a revoked login should not live on. */
 export const MAX_REGISTRY_TOKEN_TTL_MS = 3_600_000
-
-/** A login that a cloud provider gave out is renewed this long before it ends, milliseconds: tokens are then asked for with it. */
-export const LOGIN_SLACK_MS = 60_000
-
-/** A provider that refused a login is left alone this long, milliseconds: short, so that a grant takes effect soon. */
-export const LOGIN_REFUSAL_TTL_MS = 10_000
-
-/**
- * Lifetime of a Google service account's JWT assertion, milliseconds: Google allows an hour, and
- * seconds would do.
- */
-export const GOOGLE_ASSERTION_TTL_MS = 300_000
-
-/**
- * Lifetime of an Azure Container Registry refresh token, milliseconds: three hours, which the
- * response does not state.
- */
-export const AZURE_REFRESH_TOKEN_TTL_MS = 10_800_000
 
 /**
  * An unused connection is kept this long on Node, milliseconds. Load balancers and NAT gateways
  * drop theirs after a minute or more, some without a word.
  */
 export const IDLE_CONNECTION_MS = 30_000
-
-/**
- * The same for a request that cannot be sent twice, milliseconds: under the five seconds after
- * which the most impatient servers hang up.
- */
-export const IDLE_CONNECTION_FOR_WRITES_MS = 4000
-
-/** Content codings of one response: servers use one, and each takes memory to unpack. */
-export const MAX_CONTENT_CODINGS = 5
 
 /** What is received of a body ahead of its reader, bytes. */
 export const BODY_READ_AHEAD_BYTES = 64 * KIB

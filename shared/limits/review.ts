@@ -1,16 +1,10 @@
 import { KIB, MIB } from './units.ts'
 
-/** Review body on Lambda, bytes: a 6 MB event divided by the 1.21 that JSON escaping adds, rounded down. */
-export const LAMBDA_MAX_BODY_BYTES = 5_000_000
-
 /** Review body elsewhere, bytes: what controller-runtime accepts. */
 export const MAX_BODY_BYTES = 7 * MIB
 
 /** Least that a cluster's own body limit may be, bytes: a plain Pod takes some kilobytes. */
 export const MIN_CLUSTER_BODY_BYTES = 64 * KIB
-
-/** Most reviews of one cluster at once that its limit may allow in one isolate: memory is shared with every other cluster. */
-export const MAX_CONCURRENT_REVIEWS = 1000
 
 /**
  * Memory for the reviews that one instance has under way, bytes, unless its platform says otherwise:
@@ -26,12 +20,6 @@ export const REVIEW_MEMORY_SHARE = 3 / 4
 
 /** The memory up to which a review is small, bytes: a Pod of some 50 kB fits. */
 export const SMALL_REVIEW_BYTES = MIB
-
-/**
- * A body that is incomplete after this long gives up its memory when another review needs it,
- * milliseconds: an API server sends the largest object in less.
- */
-export const SLOW_BODY_MS = 1000
 
 /**
  * The most that each part of a review takes in V8's heap, bytes. `test/bench/review-memory.ts`
@@ -56,9 +44,6 @@ export const REVIEW_COST_BYTES = {
   indexKeys: 40 * KIB,
 } as const
 
-/** Client certificates of one cluster: an API server has a handful, and two each while they are renewed. */
-export const MAX_CLIENT_CERTIFICATES = 20
-
 /** How long an API server may keep an answer to an ImageReview, seconds: its own maximum. */
 export const MAX_IMAGE_REVIEW_TTL_SECONDS = 1800
 
@@ -68,15 +53,6 @@ export const MAX_TIMEOUT_SECONDS = 30
 
 /** Kept back from the deadline to send the answer, milliseconds. */
 export const DEADLINE_RESERVE_MS = 300
-
-/** The part of the reserve in which aborted work may still report its result, milliseconds. */
-export const DEADLINE_GRACE_MS = 100
-
-/** The API server rounds `?timeout=` up to a whole second, so up to this much of it may not exist. Milliseconds. */
-export const TIMEOUT_ROUNDING_MS = 1000
-
-/** A deadline is never shorter than this: enough to answer from the seal or to say why not. Milliseconds. */
-export const MIN_DEADLINE_MS = 150
 
 /** uid, names, group, version, kind or resource of a review, characters: Kubernetes itself stops at 253. */
 export const MAX_IDENTIFIER_CHARS = 1024
@@ -113,9 +89,3 @@ export const MAX_REVIEWED_IMAGES = Math.floor(MAX_IMAGES / 3)
 
 /** An image reference, characters (registry host 255 + repository 255 + tag 128 + digest 71 and separators). */
 export const MAX_REFERENCE_CHARS = 800
-
-/**
- * Images for which a failed policy is evaluated again, to tell which of them are at fault: more than
- * real Pods have, and few enough that a denial stays cheap.
- */
-export const MAX_RETRIED_IMAGES = 32

@@ -6,14 +6,8 @@ export const SEAL_TTL_MS = 120_000
 /** No seal lives longer, milliseconds, whatever the config says. */
 export const MAX_SEAL_TTL_MS = 300_000
 
-/** Clock difference between two isolates, milliseconds. */
-export const SEAL_SKEW_MS = 5000
-
 /** Body of a seal before base64url, bytes. */
 export const MAX_SEAL_BYTES = 32 * KIB
-
-/** A secret that seals are made with, bytes: as many as the MAC has. */
-export const MIN_SECRET_BYTES = 32
 
 /** The seal annotation, characters: longer ones are not even decoded. */
 export const MAX_SEAL_CHARS = 48 * KIB

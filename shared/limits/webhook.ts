@@ -6,12 +6,6 @@ export const MAX_MATCH_CONDITIONS = 64
 /** URL of a webhook, characters: API Gateway takes 10,240 bytes of request line and headers, and `?timeout=` is added. */
 export const MAX_WEBHOOK_URL_CHARS = 8000
 
-/**
- * Webhook clients that an API server caches per kind of configuration; past that the least recently
- * used reconnect.
- */
-export const WEBHOOK_CLIENTS = 200
-
 /** Headers of a webhook's response, bytes: the bound of Go's client. */
 export const MAX_WEBHOOK_HEADER_BYTES = 10 * MIB
 

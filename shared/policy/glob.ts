@@ -1,6 +1,8 @@
 import { AdmissionError } from '../errors.ts'
-import { MAX_GLOB_CHARS } from '../limits/documents.ts'
 import { type Glob, plainGlob } from './plain-glob.ts'
+
+/** An image glob, characters: longer than any reference it could match. */
+export const MAX_GLOB_CHARS = 1024
 
 /** A compiled glob. Throws `POLICY_INVALID` with the place of the error when the pattern is not one. */
 export function compileGlob(pattern: string): Glob {

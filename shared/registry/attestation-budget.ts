@@ -1,7 +1,9 @@
 import { AdmissionError } from '../errors.ts'
-import { ATTESTATION_BYTES_PER_MS } from '../limits/registry.ts'
 import { MIB } from '../limits/units.ts'
 import type { CallContext } from './fetch.ts'
+
+/** The slowest download of an attestation that is waited for, bytes per millisecond: 8 Mbit/s. */
+const ATTESTATION_BYTES_PER_MS = 1000
 
 /**
  * The bytes of attestations that one review may download. They are counted apart from other

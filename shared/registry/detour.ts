@@ -1,8 +1,14 @@
 import { AdmissionError, type ErrorCode } from '../errors.ts'
-import { DETOUR_TIMEOUT_MS, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
+import { MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { GuardedRequest, GuardedResponse } from './fetch.ts'
 import { OCI_INDEX } from './manifest.ts'
 import { doubtAbout, hasNoApi } from './referrers.ts'
+
+/**
+ * Wait for a web page that a registry redirects its referrers to, milliseconds: a firewall that lets
+ * only the registry through must leave time for the fallback tag.
+ */
+const DETOUR_TIMEOUT_MS = 1000
 
 /** What came of a redirect that led a request for referrers away from the registry. */
 export interface Detour {

@@ -1,12 +1,16 @@
 import { fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
-import {
-  DOCUMENT_BYTES_PER_VALUE,
-  MAX_DOCUMENT_VALUES,
-  MAX_MANIFEST_DEPTH,
-  MIN_DOCUMENT_VALUES,
-} from '../limits/registry.ts'
+import { DOCUMENT_BYTES_PER_VALUE, MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
+
+/** Nesting of a manifest, levels: the specification needs six; readers of it may recurse. */
+const MAX_MANIFEST_DEPTH = 64
+
+/**
+ * Values allowed in such a document however short it is: more than an ordinary manifest or config
+ * has.
+ */
+const MIN_DOCUMENT_VALUES = 1000
 
 /** A JSON object from a registry. Read own properties only, with `field`. */
 export interface RegistryObject {

@@ -1,15 +1,19 @@
 import { AdmissionError } from '../errors.ts'
 import {
   MAX_REGISTRY_TOKEN_TTL_MS,
-  MAX_SERVICE_NAME_CHARS,
   MAX_TOKEN_BYTES,
-  REGISTRY_TOKEN_SLACK_MS,
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
 import type { BreakerTarget } from './circuit-breaker.ts'
 import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
 import { brokenAnswer, objectIn } from './intact.ts'
 import { field, type RegistryObject } from './json-object.ts'
+
+/** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
+const MAX_SERVICE_NAME_CHARS = 300
+
+/** A registry token is given up this long before it ends, milliseconds: it has to last for the requests it was fetched for. */
+const REGISTRY_TOKEN_SLACK_MS = 10_000
 
 /** A request to a token service. The scope is ours, never the challenge's. */
 export interface TokenRequest {

@@ -1,6 +1,8 @@
 import { withoutCommands } from '../ci-commands.ts'
-import { REPORT_CHUNK_CHARS } from '../limits/scan-reports.ts'
 import { jsonText } from './escape.ts'
+
+/** One chunk of a report, characters: few writes, and little to hold at a time. */
+export const REPORT_CHUNK_CHARS = 32_768
 
 /** Ends each piece with a line break, and joins the pieces to chunks that are safe in a CI log. */
 export function* chunked(pieces: Iterable<string>, guard = withoutCommands): Generator<string> {

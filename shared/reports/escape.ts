@@ -1,4 +1,5 @@
-import { MAX_REPORTED_CHARS } from '../limits/scan-reports.ts'
+/** One message or name, characters: a message can quote a whole object. */
+const MAX_REPORTED_CHARS = 2000
 
 /** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029\ufeff\ufffe\uffff]/gu

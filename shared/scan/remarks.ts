@@ -1,6 +1,8 @@
 import type { InputError, InputPlace } from '../apiserver/source.ts'
-import { MAX_LISTED_REMARKS } from '../limits/scan-results.ts'
 import type { ScanNotice } from './report.ts'
+
+/** Errors, and notices of one type, in one report. Nobody reads more; the rest is counted. */
+const MAX_LISTED_REMARKS = 5000
 
 /** A bounded list without repetitions. */
 class Listed {

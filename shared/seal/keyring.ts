@@ -1,9 +1,11 @@
 import { type Bytes, concat, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '../errors.ts'
-import { MIN_SECRET_BYTES } from '../limits/seal.ts'
 import type { HashPort, KmsKey, KmsPort } from '../ports.ts'
 import type { KeyRing, MacKey } from './types.ts'
+
+/** A secret that seals are made with, bytes: as many as the MAC has. */
+const MIN_SECRET_BYTES = 32
 
 /** A key id: 1 to 32 characters of a–z, 0–9 and `-`. */
 export const KID = /^[a-z0-9][a-z0-9-]{0,31}$/

@@ -1,9 +1,12 @@
 import { type Bytes, equal, fromBase64Url, toBase64Url, utf8 } from '../bytes.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
-import { MAX_SEAL_BYTES, MAX_SEAL_CHARS, MAX_SEAL_TTL_MS, SEAL_SKEW_MS } from '../limits/seal.ts'
+import { MAX_SEAL_BYTES, MAX_SEAL_CHARS, MAX_SEAL_TTL_MS } from '../limits/seal.ts'
 import { decodeBody, encodeBody, type SealBody } from './body.ts'
 import { KID } from './keyring.ts'
 import type { KeyRing, MacKey, Opened, Outcomes, SealContext } from './types.ts'
+
+/** Clock difference between two isolates, milliseconds. */
+const SEAL_SKEW_MS = 5000
 
 const VERSION = 'v1'
 /** Keeps this MAC apart from anything else that might ever be made with the same key. */

@@ -1,5 +1,7 @@
 import { type Bytes, concat } from '../bytes.ts'
-import { MAX_DER_ELEMENTS } from '../limits/signature.ts'
+
+/** Elements of one DER value that are read as a list: real ones have a dozen, entries of a CRL are gone through one by one. */
+export const MAX_DER_ELEMENTS = 1000
 
 /** ASN.1 tags this folder reads. */
 export const TAG = {

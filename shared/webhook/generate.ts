@@ -1,6 +1,6 @@
 import { loadRegex } from '../cel/regex/load.ts'
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../limits/review.ts'
-import { MAX_WEBHOOK_URL_CHARS, WEBHOOK_CLIENTS } from '../limits/webhook.ts'
+import { MAX_WEBHOOK_URL_CHARS } from '../limits/webhook.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
@@ -22,6 +22,12 @@ import type {
   WebhookPhase,
 } from './types.ts'
 import { validateWebhookConfiguration } from './validate.ts'
+
+/**
+ * Webhook clients that an API server caches per kind of configuration; past that the least recently
+ * used reconnect.
+ */
+const WEBHOOK_CLIENTS = 200
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output

@@ -1,7 +1,10 @@
 import type { JsonValue } from '../json.ts'
-import { MAX_JSON_DEPTH, MAX_YAML_KEY_CHARS } from '../limits/documents.ts'
+import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
 import { CommonTokens, giveUp, UNCOMMON } from './common-tokens.ts'
 import { createListNode, createNode, type SourceNode, SourceNodeFields } from './source-node.ts'
+
+/** A YAML key without `?`, characters: parsers look no further for its colon. */
+const MAX_YAML_KEY_CHARS = 1024
 
 /**
  * Reads a document in the YAML that manifests are commonly written in, several times as fast as

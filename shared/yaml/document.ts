@@ -1,6 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import { type JsonValue, parseJson } from '../json.ts'
-import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_LINES, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
+import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MIB } from '../limits/units.ts'
 import { readCommonYaml } from './common.ts'
 import { parseJsonNodes } from './json-text.ts'
@@ -8,6 +8,9 @@ import { cutterOf, type TextPart } from './parts.ts'
 import type { SourceNode } from './source-node.ts'
 import type { TextError } from './survey.ts'
 import { readUncommonYaml } from './uncommon.ts'
+
+/** Lines of one document: the largest CRDs have tens of thousands. */
+export const MAX_DOCUMENT_LINES = 500_000
 
 /** Offsets count in `text`, whose lines end in line feeds. An empty document has the value null. */
 export type ParsedPart =

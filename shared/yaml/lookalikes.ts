@@ -1,4 +1,4 @@
-import { MAX_JSON_DEPTH } from '../limits/documents.ts'
+import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../limits/review.ts'
 import { type LexedToken, type TextError, tokensOf } from './survey.ts'
 

@@ -15,7 +15,7 @@ import {
   type YAMLMap,
 } from 'yaml'
 import type { JsonValue } from '../json.ts'
-import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/documents.ts'
+import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/inputs.ts'
 import { doubleQuoted, ESCAPED_GAP } from './escapes.ts'
 import { jsonOf, NotJson, resolve } from './scalars.ts'
 import { createListNode, createNode, type SourceNode, SourceNodeFields } from './source-node.ts'

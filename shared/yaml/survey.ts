@@ -1,6 +1,11 @@
 import { CST, Lexer } from 'yaml'
-import { MAX_DOCUMENT_TOKENS, PUNCTUATION_TOKENS } from '../limits/inputs.ts'
 import { hasJsonOnlyEscape } from './escapes.ts'
+
+/** What a comma or bracket counts for, tokens: each can cost the parser an error or a collection. */
+const PUNCTUATION_TOKENS = 4
+
+/** Tokens of a document that needs the YAML library, about 50,000 lines. It takes 400 bytes for each. */
+const MAX_DOCUMENT_TOKENS = 300_000
 
 export interface TextError {
   message: string

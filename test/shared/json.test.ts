@@ -16,7 +16,7 @@ import {
   setOwn,
   stringifyJson,
 } from '#shared/json.ts'
-import { MAX_JSON_DEPTH } from '#shared/limits/documents.ts'
+import { MAX_JSON_DEPTH } from '#shared/limits/inputs.ts'
 import { arrayOf, JSON_SHAPES } from '#test/fakes/json-shapes.ts'
 
 /** Message of the `JSON_INVALID` that a function throws. */

@@ -1,11 +1,16 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
-import { MAX_SAMPLE_REQUESTS } from '#shared/limits/documents.ts'
 import { stringAt } from './notes.ts'
 import type { MigratedAttestor, PolicyPlan } from './plan.ts'
 import { layoutFiles } from './sample-images.ts'
 import { ALWAYS, allOf, type RequestTerm, type SampleRequest, selectorTerm } from './terms.ts'
 import { WORKLOADS } from './workloads.ts'
+
+/**
+ * Requests that `migrate` tries in search of one that a policy applies to. Their number doubles with
+ * each condition; past this, the policy's test has fewer cases.
+ */
+const MAX_SAMPLE_REQUESTS = 2000
 
 interface Case {
   request: SampleRequest

@@ -1,6 +1,8 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_REPORT_RESULTS } from '#shared/limits/events.ts'
 import type { EventStatus, PolicyEvent } from '#shared/reports/event.ts'
+
+/** `countersign report`: results of one report, about three kilobytes each in memory. */
+const MAX_REPORT_RESULTS = 200_000
 
 /** Filters on the events of a report. */
 export interface FoldOptions {

@@ -6,9 +6,11 @@ import { STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { REPORT_NAMED_ERRORS } from '#shared/limits/events.ts'
 import { OlderEvents } from './older-events.ts'
 import { type LogSink, readLog } from './read.ts'
+
+/** `countersign report`: unreadable places that are named; the others are counted. */
+const REPORT_NAMED_ERRORS = 5
 
 /** What the logs held. */
 export interface Reading {

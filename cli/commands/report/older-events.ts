@@ -1,8 +1,10 @@
 import type { AppliedReason } from '#shared/engine/types.ts'
-import { REPORT_PAIRING_REVIEWS } from '#shared/limits/events.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { isReasonList } from './event-guard.ts'
 import { isFinding } from './fold.ts'
+
+/** `countersign report`: reviews by which a decision line and its events may be apart in a log. A function writes them together, so only other instances get between them. */
+export const REPORT_PAIRING_REVIEWS = 1000
 
 /** What has been read of one review. */
 interface PairedReview {

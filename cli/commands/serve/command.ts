@@ -1,11 +1,11 @@
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli } from '#cli/common/io.ts'
-import {
-  DEFAULT_SHUTDOWN_DELAY_SECONDS,
-  DEFAULT_SHUTDOWN_TIMEOUT_SECONDS,
-} from '#shared/limits/server.ts'
+import { DEFAULT_SHUTDOWN_TIMEOUT_SECONDS } from '#shared/limits/server.ts'
 import type { ServeOptions } from './settings.ts'
+
+/** How long a stopping server goes on answering, seconds: load balancers have to notice first. */
+const DEFAULT_SHUTDOWN_DELAY_SECONDS = 5
 
 /** `countersign serve`: the functions as a server for production. */
 export function serveCommand(cli: Cli): Command {

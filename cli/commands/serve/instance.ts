@@ -12,11 +12,14 @@ import type { BundleState, RefreshableApp } from '#functions/policy-bundle/refre
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { type NodeServer, type ServerTls, startConnectionServer } from '#functions/runtimes/node.ts'
 import { warmUp } from '#functions/runtimes/warm-up.ts'
-import { BUNDLE_TICK_MS, REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
+import { REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { WorkerMetrics } from './metrics.ts'
 import type { Samples } from './samples.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
+
+/** How often a server looks whether its policy bundle is due, milliseconds. */
+const BUNDLE_TICK_MS = 1000
 
 /** What a process needs to answer reviews. */
 export interface InstancePlan {

@@ -3,13 +3,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { explainListening } from '#cli/common/listen.ts'
 import { formatDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/runtimes/node.ts'
-import {
-  MAX_WORKER_RESTART_MS,
-  WORKER_HEALTHY_MS,
-  WORKER_KILL_MS,
-  WORKER_METRICS_MS,
-  WORKER_RESTART_MS,
-} from '#shared/limits/server.ts'
+import { MAX_WORKER_RESTART_MS, WORKER_KILL_MS, WORKER_RESTART_MS } from '#shared/limits/server.ts'
 import { NewestBundle } from './bundles.ts'
 import { Dispatcher } from './dispatcher.ts'
 import type { Answering, InstancePlan } from './instance.ts'
@@ -18,6 +12,12 @@ import { declareWorkers } from './metrics.ts'
 import { Metrics, mergeSamples, type Samples, withoutGauges } from './samples.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 import { type FromWorker, type ToWorker, WORKER_VARIABLE } from './worker.ts'
+
+/** A worker that lived this long starts the doubling afresh, milliseconds. */
+const WORKER_HEALTHY_MS = 60_000
+
+/** How long a scrape waits for a busy worker before it takes its last figures, milliseconds. */
+const WORKER_METRICS_MS = 1000
 
 /** Answers reviews in several processes on one port. Throws `CONFIG_INVALID` if one does not start. */
 export async function startPool(

@@ -1,8 +1,13 @@
 import { availableParallelism } from 'node:os'
 import { badInput } from '#cli/common/errors.ts'
 import { hostOf, portOf, wholeNumber } from '#cli/common/listen.ts'
-import { MAX_SHUTDOWN_SECONDS, MAX_WORKERS } from '#shared/limits/server.ts'
 import type { TlsFiles } from './tls.ts'
+
+/** Processes of one server: more than any machine has cores for, and less than a mistyped port. */
+const MAX_WORKERS = 256
+
+/** The most that either may be, seconds: a larger number was meant as milliseconds. */
+const MAX_SHUTDOWN_SECONDS = 600
 
 /** The options of `serve`, as they were typed. */
 export interface ServeOptions {

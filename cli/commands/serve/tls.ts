@@ -6,8 +6,10 @@ import { badInput } from '#cli/common/errors.ts'
 import { knownFileReason } from '#cli/files/file-reason.ts'
 import type { ServerTls } from '#functions/runtimes/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
-import { TLS_POLL_MS } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
+
+/** How often TLS files are read, milliseconds. A change counts once two readings agree. */
+const TLS_POLL_MS = 500
 
 /** Paths. */
 export interface TlsFiles {

@@ -9,7 +9,7 @@ import {
 } from '#cli/signing/formats.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
-import { MAX_JSON_DEPTH } from '#shared/limits/documents.ts'
+import { MAX_JSON_DEPTH } from '#shared/limits/inputs.ts'
 import { attestationsOf } from '#shared/policy/document/attestations.ts'
 import { SIGN_PREDICATE, STATEMENT_TYPES } from '#shared/signature/statement.ts'
 import type { SigningOptions } from './options.ts'

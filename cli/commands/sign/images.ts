@@ -5,7 +5,7 @@ import type { PushTarget } from '#cli/signing/connection.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
-import { MAX_RECURSIVE_MANIFESTS, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
+import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { type AddressPolicy, createAddressPolicy } from '#shared/registry/address.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
@@ -13,6 +13,9 @@ import { descriptorsOf } from '#shared/registry/manifest.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
 import type { Descriptor, RegistrySession, Repository } from '#shared/registry/types.ts'
 import type { SigningOptions } from './options.ts'
+
+/** Manifests below one index that `--recursive` signs: the official images have about twenty. */
+const MAX_RECURSIVE_MANIFESTS = 1000
 
 /** A manifest to sign. */
 export interface SigningSubject {

@@ -2,8 +2,11 @@ import { createPrivateKey, type KeyObject, scryptSync } from 'node:crypto'
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
-import { MAX_SCRYPT_BYTES, MAX_SCRYPT_PASSES } from '#shared/limits/signing.ts'
+import { MAX_SCRYPT_BYTES } from '#shared/limits/signing.ts'
 import { dig } from '#shared/signature/untrusted.ts'
+
+/** Passes of scrypt over that memory: cosign makes one. */
+const MAX_SCRYPT_PASSES = 16
 
 const COSIGN_KEY = /-----BEGIN ENCRYPTED (?:SIGSTORE|COSIGN) PRIVATE KEY-----([^-]*)-----END/
 const ENCRYPTED_PEM = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m

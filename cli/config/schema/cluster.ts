@@ -3,14 +3,18 @@ import { parseRange } from '#functions/middleware/address.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
   MAX_BODY_BYTES,
-  MAX_CLIENT_CERTIFICATES,
-  MAX_CONCURRENT_REVIEWS,
   MAX_IMAGE_REVIEW_TTL_SECONDS,
   MAX_TIMEOUT_SECONDS,
   MIN_CLUSTER_BODY_BYTES,
 } from '#shared/limits/review.ts'
 import { ENV_NAME, either, file, formatted, integer, OBJECT_NAME, set, text } from './values.ts'
 import { WEBHOOKS } from './webhooks.ts'
+
+/** Most reviews of one cluster at once that its limit may allow in one isolate: memory is shared with every other cluster. */
+const MAX_CONCURRENT_REVIEWS = 1000
+
+/** Client certificates of one cluster: an API server has a handful, and two each while they are renewed. */
+const MAX_CLIENT_CERTIFICATES = 20
 
 export const CLUSTER_NAME = text(
   /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/,

@@ -1,9 +1,5 @@
 import * as z from 'zod'
 import {
-  MAX_POLICY_BUNDLE_AGE_MS,
-  MIN_POLICY_BUNDLE_REFRESH_MS,
-} from '#shared/limits/policy-bundle.ts'
-import {
   AWS_REGION,
   checkFields,
   either,
@@ -16,6 +12,15 @@ import {
   rejectionOf,
   text,
 } from './values.ts'
+
+/**
+ * Shortest interval between refreshes of a policy bundle, milliseconds: every isolate refreshes on
+ * its own.
+ */
+const MIN_POLICY_BUNDLE_REFRESH_MS = 10_000
+
+/** Largest `policyBundle.maxAgeSeconds`, in milliseconds: thirty days. */
+const MAX_POLICY_BUNDLE_AGE_MS = 2_592_000_000
 
 /** A path segment other than `.` and `..`, which URL normalization would remove. */
 const SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9!_.*()~-]{1,128}'

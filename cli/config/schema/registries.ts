@@ -1,6 +1,6 @@
 import * as z from 'zod'
 import { isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
-import { MAX_TAG_TTL_MS, TAG_TTL_MS } from '#shared/limits/cache.ts'
+import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import {
   checkFields,
   checkFieldsOfKind,
@@ -14,6 +14,9 @@ import {
   set,
   text,
 } from './values.ts'
+
+/** The most that the config may make of it, milliseconds: a pipeline moves a tag and deploys it. */
+const MAX_TAG_TTL_MS = 60_000
 
 const PROVIDER = z.enum(['amazon', 'azure', 'google', 'github'])
 const OPTIONAL_ENV = ENV_NAME.exactOptional()

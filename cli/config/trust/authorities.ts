@@ -1,8 +1,10 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
 import { decodeJson, type JsonValue } from '#shared/json.ts'
-import { TRUST_ENDS_SOON_DAYS } from '#shared/limits/signature.ts'
 import { dig } from '#shared/signature/untrusted.ts'
+
+/** Warn this long before the last key of a kind expires, days: time for a refresh and a rollout. */
+const TRUST_ENDS_SOON_DAYS = 30
 
 /** The kinds of entry in a trusted root. `log` is Rekor and `certificate log` is a CT log. */
 export type AuthorityKind =

@@ -3,7 +3,12 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { UpdaterOptions } from 'tuf-js'
 import { concat } from '#shared/bytes.ts'
-import { MAX_TRUSTED_ROOT_BYTES, TUF_DOWNLOAD_MS } from '#shared/limits/signature.ts'
+import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
+
+/**
+ * Download of one file of a TUF repository, milliseconds: the largest takes seconds on a slow line.
+ */
+const TUF_DOWNLOAD_MS = 30_000
 
 /** A tuf-js fetcher that records network failures, which tuf-js would hide in its own errors. */
 export type MirrorFetcher = NonNullable<UpdaterOptions['fetcher']> & {

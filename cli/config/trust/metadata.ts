@@ -1,9 +1,14 @@
 import path from 'node:path'
 import { readBytesIfThere } from '#cli/files/read.ts'
 import { decodeJson } from '#shared/json.ts'
-import { TRUST_STALE_DAYS } from '#shared/limits/signature.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 import { dayOf } from './authorities.ts'
+
+/**
+ * A trusted root is stale once its TUF metadata has been expired this long, days: authorities
+ * announce changes months ahead.
+ */
+const TRUST_STALE_DAYS = 90
 
 /** TUF's top-level roles, in the order a client reads them. */
 export const ROLES = ['root', 'timestamp', 'snapshot', 'targets'] as const

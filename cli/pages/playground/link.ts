@@ -1,7 +1,10 @@
 import { type Bytes, concat, fromBase64Url, fromUtf8, toBase64Url, utf8 } from '#shared/bytes.ts'
-import { MAX_LINK_CHARS, MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
+import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 import { KIB } from '#shared/limits/units.ts'
 import { isState, type PlaygroundState } from './state.ts'
+
+/** The fragment of a link, characters: Firefox opens no URL of more than 1 MiB. */
+export const MAX_LINK_CHARS = 1_000_000
 
 // The state is JSON, deflated and in base64url. The checksum of zlib's format exposes a damaged link.
 const PREFIX = '#v1.'

@@ -1,8 +1,10 @@
 import type { ObjectDiffLine } from '#shared/apiserver/display/diff.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
-import { MAX_SHOWN_LINES } from '#shared/limits/pages.ts'
 import { runsOf } from './runs.ts'
+
+/** Lines of one diff on a page: a large Pod has a few hundred. */
+const MAX_SHOWN_LINES = 2000
 
 /** Unchanged lines that stay visible on each side of a change. */
 const CONTEXT_LINES = 5

@@ -4,10 +4,12 @@ import { counted } from '#shared/apiserver/display/numbers.ts'
 import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/apiserver/types.ts'
-import { MAX_SHOWN_STEPS } from '#shared/limits/pages.ts'
 import { diffView } from './diff.ts'
 import { costOf, durationText, type PlaceView } from './step.ts'
 import { timelineView } from './timeline.ts'
+
+/** Steps of all requests on a page, about a kilobyte each. Further requests show only their verdict. */
+const MAX_SHOWN_STEPS = 5000
 
 const VERDICTS = { refused: 'Refused', undecided: 'Undecided', admitted: 'Admitted' }
 

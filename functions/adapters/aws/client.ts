@@ -1,7 +1,9 @@
 import { Cache } from '#shared/cache.ts'
-import { MAX_AWS_CLIENTS } from '#shared/limits/aws.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRequestHandler, type ResponseRules } from './transport.ts'
+
+/** SDK clients that are kept, one for each service and region: an image's name chooses ECR's region. */
+const MAX_AWS_CLIENTS = 64
 
 type EnvVars = Readonly<Record<string, unknown>>
 

@@ -1,10 +1,16 @@
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { AWS_CREDENTIALS_TIMEOUT_MS, MAX_AWS_CREDENTIALS_BYTES } from '#shared/limits/aws.ts'
+import { MAX_AWS_CREDENTIALS_BYTES } from '#shared/limits/aws.ts'
 import { MAX_ERROR_BYTES } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { readResponseBody, readStart } from '#shared/registry/body.ts'
 import { withTimeout } from '#shared/timeout.ts'
+
+/**
+ * One request for role credentials without a response, milliseconds. The SDK sets no limit, and
+ * every call of a client waits for the same request.
+ */
+export const AWS_CREDENTIALS_TIMEOUT_MS = 3000
 
 /** The members that are used of the SDK's HttpRequest. */
 interface SignedRequest {

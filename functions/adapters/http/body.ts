@@ -1,7 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { Readable, Transform } from 'node:stream'
-import { BODY_READ_AHEAD_BYTES, MAX_CONTENT_CODINGS } from '#shared/limits/registry.ts'
+import { BODY_READ_AHEAD_BYTES } from '#shared/limits/registry.ts'
 import type { ChunkReader } from '#shared/ports.ts'
+
+/** Content codings of one response: servers use one, and each takes memory to unpack. */
+const MAX_CONTENT_CODINGS = 5
 
 type Chunk = Awaited<ReturnType<ChunkReader['read']>>
 

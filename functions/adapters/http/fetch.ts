@@ -1,11 +1,19 @@
 import type { RequestOptions } from 'node:http'
 import { Cache } from '#shared/cache.ts'
-import { MAX_TRUSTED_CA_BUNDLES } from '#shared/limits/cluster.ts'
-import { IDLE_CONNECTION_FOR_WRITES_MS, IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
+import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import { ReceivedBody } from './body.ts'
 import { Connections } from './connections.ts'
 import { rawHeader } from './headers.ts'
+
+/** CA bundles whose connections are kept on Node: one for each cluster or service with its own. */
+const MAX_TRUSTED_CA_BUNDLES = 100
+
+/**
+ * The same for a request that cannot be sent twice, milliseconds: under the five seconds after
+ * which the most impatient servers hang up.
+ */
+export const IDLE_CONNECTION_FOR_WRITES_MS = 4000
 
 /** Headers that say where a request goes or where it ends, which no caller decides. */
 const OF_THE_CONNECTION = new Set([

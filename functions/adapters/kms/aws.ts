@@ -7,12 +7,18 @@ import {
   VerifyCommand,
 } from '@aws-sdk/client-kms'
 import type { Bytes } from '#shared/bytes.ts'
-import { KMS_CALL_TIMEOUT_MS, KMS_SETUP_MS, MAX_KMS_ANSWER_BYTES } from '#shared/limits/kms.ts'
+import { KMS_CALL_TIMEOUT_MS, MAX_KMS_ANSWER_BYTES } from '#shared/limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey, KmsVerification } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { type AwsPlatform, type AwsService, awsClient } from '../aws/client.ts'
 import { describeKmsError } from './aws-error.ts'
 import { callKms, timedOut } from './call.ts'
+
+/**
+ * Added to that for the AWS SDK to set itself up and find credentials, milliseconds: slow on a cold
+ * start. Together they leave a webhook of five seconds the time to use a stale key.
+ */
+const KMS_SETUP_MS = 2500
 
 export interface AwsKmsOptions extends AwsPlatform {
   /** The timeout of one call. Defaults to `KMS_CALL_TIMEOUT_MS`; tests shorten it. */

@@ -1,8 +1,10 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { KMS_BACKOFF_MS } from '#shared/limits/kms.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
 import type { KmsFailure } from './aws-error.ts'
+
+/** Wait before the second try of a KMS call, milliseconds, up to half of it again as jitter: the SDK's own is ten times that. */
+const KMS_BACKOFF_MS = 40
 
 /** One operation of a key service: what it is, how it is sent, and what its errors mean. */
 export interface KmsCall<T> {

@@ -1,7 +1,7 @@
 import { toBase64 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
-import { KMS_CALL_TIMEOUT_MS, MAX_VAULT_ANSWER_BYTES, MAX_VAULT_DEPTH } from '#shared/limits/kms.ts'
+import { KMS_CALL_TIMEOUT_MS, MAX_VAULT_ANSWER_BYTES } from '#shared/limits/kms.ts'
 import { MAX_DOCUMENT_VALUES } from '#shared/limits/registry.ts'
 import type {
   FetchInit,
@@ -15,6 +15,9 @@ import type {
 import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { callKms } from './call.ts'
 import { describeVaultError, VaultAnswerError, VaultStatusError } from './vault-error.ts'
+
+/** Nesting of an answer of Vault, levels: four are needed. */
+const MAX_VAULT_DEPTH = 16
 
 export interface VaultOptions {
   fetch: FetchPort

@@ -1,8 +1,13 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { AZURE_REFRESH_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 import type { Login } from './cache.ts'
 import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
+
+/**
+ * Lifetime of an Azure Container Registry refresh token, milliseconds: three hours, which the
+ * response does not state.
+ */
+const AZURE_REFRESH_TOKEN_TTL_MS = 10_800_000
 
 /** The application and client secret used to log in to Azure Container Registry. */
 export interface AzureOptions {

@@ -1,12 +1,13 @@
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import {
-  LOGIN_REFUSAL_TTL_MS,
-  LOGIN_SLACK_MS,
-  MAX_KEPT_TOKENS,
-  MAX_REGISTRY_TOKEN_TTL_MS,
-} from '#shared/limits/registry.ts'
+import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
+
+/** A login that a cloud provider gave out is renewed this long before it ends, milliseconds: tokens are then asked for with it. */
+export const LOGIN_SLACK_MS = 60_000
+
+/** A provider that refused a login is left alone this long, milliseconds: short, so that a grant takes effect soon. */
+export const LOGIN_REFUSAL_TTL_MS = 10_000
 
 /** A credential and its expiry in epoch milliseconds. */
 export interface Login {

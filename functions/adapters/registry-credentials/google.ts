@@ -1,8 +1,13 @@
 import { fromBase64, toBase64Url, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { GOOGLE_ASSERTION_TTL_MS } from '#shared/limits/registry.ts'
 import type { Login } from './cache.ts'
 import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
+
+/**
+ * Lifetime of a Google service account's JWT assertion, milliseconds: Google allows an hour, and
+ * seconds would do.
+ */
+const GOOGLE_ASSERTION_TTL_MS = 300_000
 
 export interface GoogleOptions {
   call: CloudCall

@@ -1,6 +1,8 @@
 import type { AdmissionError } from '#shared/errors.ts'
-import { MAX_ETAG_CHARS } from '#shared/limits/policy-bundle.ts'
 import { unavailable } from '../errors.ts'
+
+/** An ETag that is sent back, characters: stores use a hash. */
+const MAX_ETAG_CHARS = 256
 
 const REDIRECTS = '; redirects are not followed'
 const HINTS: Readonly<Record<number, string>> = {

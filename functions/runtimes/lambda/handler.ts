@@ -3,7 +3,9 @@ import { schedule } from '#functions/middleware/deadline.ts'
 import { type App, INTERNAL_ERROR, type Reply, textReply } from '#functions/middleware/http.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { fromBase64 } from '#shared/bytes.ts'
-import { EVENT_HOLD_MS } from '#shared/limits/events.ts'
+
+/** How long an answer that is ready is held for sinks on Lambda, where nothing runs after it, milliseconds. */
+const EVENT_HOLD_MS = 200
 
 /** The members we use of an HTTP API event (payload 2.0); Function URLs send the same. */
 export interface HttpEvent {

@@ -1,7 +1,9 @@
 import { toTagged } from '../../cel/library/tagged.ts'
 import { valueText } from '../../cel/library/value-text.ts'
 import { type CelValue, isList, isMap, Message, mapEntries, Optional } from '../../cel/values.ts'
-import { MAX_TRACED_VALUE_CHARS } from '../../limits/admission-policy.ts'
+
+/** An expression's value in the trace, characters: two lines of a terminal. */
+const MAX_TRACED_VALUE_CHARS = 200
 
 /** The start of a value in CEL's notation. What does not fit is never visited. */
 export function previewOf(value: CelValue): string {

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonValue } from '../../json.ts'
-import { MAX_INPUT_BYTES, MAX_INPUT_VALUES } from '../../limits/inputs.ts'
+import { MAX_INPUT_BYTES } from '../../limits/inputs.ts'
 import { MAX_ERRORS } from '../../limits/review.ts'
 import { Source } from '../../policy/document/places.ts'
 import { type SourceDocument, sourceDocument } from '../../policy/document/read.ts'
@@ -8,6 +8,9 @@ import type { TextPart } from '../../yaml/parts.ts'
 import type { SourceNode } from '../../yaml/source-node.ts'
 import { splitDocuments } from '../../yaml/split.ts'
 import type { InputError } from '../source.ts'
+
+/** Values in one such file. With its place, each takes up to 300 bytes. */
+const MAX_INPUT_VALUES = 1_000_000
 
 /** A document or an item of a List, and where it stands in its file. */
 export interface WrittenValue {

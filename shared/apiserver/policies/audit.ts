@@ -1,9 +1,12 @@
 import { utf8 } from '../../bytes.ts'
 import { goJsonInOrder, type JsonObject } from '../../json.ts'
-import { MAX_AUDITED_FAILURES, MAX_POLICY_ANNOTATION_BYTES } from '../../limits/admission-policy.ts'
+import { MAX_POLICY_ANNOTATION_BYTES } from '../../limits/api-server.ts'
 import type { ChainContext } from '../context.ts'
 import type { PolicyBinding } from './bind.ts'
 import type { PolicyFailure } from './validate.ts'
+
+/** Failed validations in the annotation of the action Audit; the API server's limit. */
+const MAX_AUDITED_FAILURES = 50
 
 const FAILURE_KEY = 'validation.policy.admission.k8s.io/validation_failure'
 /** Earlier releases note only the first failure of a request. */

@@ -1,9 +1,6 @@
 import { utf8 } from '../../bytes.ts'
 import { trim } from '../../cel/library/strings.ts'
-import {
-  MAX_POLICY_ANNOTATIONS,
-  MAX_VALUE_EXPRESSION_BYTES,
-} from '../../limits/admission-policy.ts'
+import { MAX_VALUE_EXPRESSION_BYTES } from '../../limits/api-server.ts'
 import {
   type AdmissionExpression,
   compileExpression,
@@ -11,6 +8,9 @@ import {
 } from '../expressions/compile.ts'
 import type { ObjectField } from '../kinds/validation/field.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
+
+/** Audit annotations of one ValidatingAdmissionPolicy; the API server's limit. */
+const MAX_POLICY_ANNOTATIONS = 20
 
 /** The reasons that a validation may give, with their HTTP status. */
 export const REASON_CODES: ReadonlyMap<string, number> = new Map([

@@ -1,7 +1,6 @@
 import { applyPatch } from '../../admission/patch.ts'
 import { AdmissionError } from '../../errors.ts'
 import { goJson, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
-import { MAX_CLIENT_PATCH_OPERATIONS } from '../../limits/api-server.ts'
 import { stringAt } from '../fields.ts'
 import { serverSideApply } from '../merge/apply.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
@@ -11,6 +10,9 @@ import type { RequestPatch } from '../types.ts'
 import { cannotUnmarshal } from '../webhooks/go-json.ts'
 import { checkBodySize, decodeWritten, entityTooLarge } from './body.ts'
 import type { RoutedRequest } from './route.ts'
+
+/** Operations in a client's JSON patch: the API server's own bound. */
+const MAX_CLIENT_PATCH_OPERATIONS = 10_000
 
 /** The object that a client's patch asks for, decoded. `live` is null where an apply creates it. */
 export function readPatched(

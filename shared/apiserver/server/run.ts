@@ -1,6 +1,9 @@
 import type { JsonObject } from '../../json.ts'
-import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
-import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '../../limits/api-server.ts'
+import {
+  MAX_REQUEST_CEL_COST,
+  REQUEST_TIMEOUT_MS,
+  WRITE_TIMEOUT_MS,
+} from '../../limits/api-server.ts'
 import { changesBetween } from '../changes.ts'
 import type { ClusterState, RequestAttributes } from '../context.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'

@@ -1,5 +1,5 @@
 import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
-import { MAX_STORED_BYTES, MAX_WRITE_ATTEMPTS } from '../../limits/api-server.ts'
+import { MAX_STORED_BYTES } from '../../limits/api-server.ts'
 import { typeMetaOf } from '../api-version.ts'
 import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
 import { asEncoded } from '../encode.ts'
@@ -9,6 +9,12 @@ import { badRequest, tooLargeToStore } from '../status.ts'
 import { inNamespace, isLargerThan } from './body.ts'
 import type { RoutedRequest } from './route.ts'
 import { asStored, pastContext } from './stored.ts'
+
+/**
+ * Attempts to write an object that keeps changing. The API server goes on until the request times
+ * out, which in simulated time may be never.
+ */
+const MAX_WRITE_ATTEMPTS = 10
 
 /** The object that the request is about, in the version of the request. */
 export function readStored(routed: RoutedRequest): JsonObject | undefined {

@@ -1,7 +1,15 @@
 import type { JsonObject, JsonValue } from '../../json.ts'
-import { CHARS_PER_VALUE, MAX_WEBHOOK_VALUES } from '../../limits/api-server.ts'
 import { MAX_PATCH_COPY_BYTES } from '../../limits/review.ts'
 import type { WebhookClient } from '../webhook-client.ts'
+
+/**
+ * JSON values in all answers of one request and in the objects that they patch: a few seconds of
+ * work, and enough for a thousand patches of a large Pod.
+ */
+const MAX_WEBHOOK_VALUES = 600_000
+
+/** JSON text that counts as one such value, characters: about what a value takes with its key. */
+const CHARS_PER_VALUE = 16
 
 export const ALLOWANCE_SPENT =
   'the answers and patches before it are all that one request can simulate'

@@ -1,12 +1,11 @@
-import {
-  MAX_QUOTED_BODY_CHARS,
-  MAX_WEBHOOK_REDIRECTS,
-  MAX_WEBHOOK_RETRIES,
-} from '../../limits/api-server.ts'
+import { MAX_WEBHOOK_REDIRECTS, MAX_WEBHOOK_RETRIES } from '../../limits/api-server.ts'
 import { stringAt } from '../fields.ts'
 import type { HookCall, HookReply, WebhookClient } from '../webhook-client.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
 import { parseLeniently } from './go-json.ts'
+
+/** An error response's body as it is quoted in a message, characters: client-go's bound. */
+const MAX_QUOTED_BODY_CHARS = 2048
 
 type Answered = Extract<HookReply, { type: 'response' }>
 type Unasked = Extract<HookReply, { type: 'unknown' }>

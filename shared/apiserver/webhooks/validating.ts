@@ -1,8 +1,10 @@
-import { MAX_PARALLEL_CALLS } from '../../limits/api-server.ts'
 import type { RequestAttributes } from '../context.ts'
 import { callHook, type HookOutcome, recordResponse } from './call.ts'
 import type { Hook, HookContext } from './hook.ts'
 import { selectHook } from './select.ts'
+
+/** Validating webhooks that are really waited for at once: all their answers are in memory. */
+const MAX_PARALLEL_CALLS = 32
 
 const FAILED_OPEN = 'failed-open.validating.webhook.admission.k8s.io'
 

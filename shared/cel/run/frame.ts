@@ -1,7 +1,15 @@
-import { CEL_MAX_UNPAID_WORK, CEL_PER_CALL_COST } from '../../limits/cel.ts'
 import { runeCount } from '../code-points.ts'
 import type { Budget, Host } from '../types.ts'
 import { CelError, type CelResult, type CelValue } from '../values.ts'
+
+/** CEL: cost of one evaluation, the API server's PerCallLimit. */
+export const CEL_PER_CALL_COST = 1_000_000
+
+/**
+ * CEL: work of one evaluation that its cost does not pay for, units of about a nanosecond. Some calls of cost 1 read a whole
+ * text; the API server relies on its deadline there, a synchronous evaluation needs a bound.
+ */
+const CEL_MAX_UNPAID_WORK = 1_000_000_000
 
 /** Variable bindings: plain JSON, a CEL value, or a thunk that is called on first use. */
 export type Activation = Readonly<Record<string, unknown>>

@@ -1,11 +1,16 @@
 import type { Host, HostCall } from '../../cel/types.ts'
-import { MAX_RETRIED_IMAGES } from '../../limits/review.ts'
 import { evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { Exemptions, Finding, Reason } from '../evaluation.ts'
 import { type CallCache, newPass } from '../host-calls/call-cache.ts'
+
+/**
+ * Images for which a failed policy is evaluated again, to tell which of them are at fault: more than
+ * real Pods have, and few enough that a denial stays cheap.
+ */
+const MAX_RETRIED_IMAGES = 32
 
 /** What the findings were evaluated on. */
 export interface Evaluated {

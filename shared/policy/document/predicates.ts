@@ -1,7 +1,9 @@
-import { MAX_PREDICATE_TYPES } from '../../limits/signature.ts'
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
 import type { Diagnostics, Path } from './shape.ts'
+
+/** Types of attestations that a policy lets count as signatures: nobody makes that many. */
+const MAX_PREDICATE_TYPES = 20
 
 /**
  * The policy annotation that lists, separated by commas, the predicate types whose attestations are

@@ -1,7 +1,7 @@
 import type { Document } from 'yaml'
 import { utf8 } from '../../bytes.ts'
 import { isRecord, JsonDouble, type JsonValue } from '../../json.ts'
-import { MAX_POLICY_BYTES, MAX_POLICY_VALUES } from '../../limits/documents.ts'
+import { MAX_POLICY_BYTES } from '../../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { withLineFeeds } from '../../yaml/line-ends.ts'
 import { asMeant, lookalikeErrors, lookalikesIn } from '../../yaml/lookalikes.ts'
@@ -11,6 +11,9 @@ import { TAB_INDENTATION } from '../../yaml/survey.ts'
 import { indentingTabs } from '../../yaml/tabs.ts'
 import { NO_PLACE, type Place, Source } from './places.ts'
 import { type Diagnostics, type DocumentError, own, type Path } from './shape.ts'
+
+/** Values in one policy document, aliases expanded: a large real policy has a few hundred. */
+const MAX_POLICY_VALUES = 100_000
 
 /** One YAML or JSON document as plain data, with source positions. */
 export interface SourceDocument<Value = unknown> {

@@ -1,6 +1,8 @@
-import { MAX_WEIGHED_DEMANDS } from '../../limits/blame.ts'
 import { allOf, undecided } from './demands.ts'
 import type { Blame, TracedField } from './origin.ts'
+
+/** Errors among alternatives that are still searched for guards, which compares them in pairs. */
+const MAX_WEIGHED_DEMANDS = 64
 
 /** True if `way` only says when `other` applies. `isBefore` is their order in the expression. */
 type GuardRule = (way: Blame, other: Blame, isBefore: boolean) => boolean

@@ -4,7 +4,6 @@ import type { Program } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
 import type { Budget, Host } from '../../cel/types.ts'
 import { CelError, type CelResult, isMap, mapEntries } from '../../cel/values.ts'
-import { MAX_BLAME_COST } from '../../limits/blame.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import {
   type Blame,
@@ -15,6 +14,12 @@ import {
   type ValueOrigin,
 } from './origin.ts'
 import { type LoopForm, READS, type Term } from './terms.ts'
+
+/**
+ * CEL cost units, and as many steps of its own, to explain one finding. The explanation goes on
+ * where the validation stopped at its first failure, so the validation's cost does not bound it.
+ */
+const MAX_BLAME_COST = 200_000
 
 /** What all inquiries into one policy share. */
 export interface FieldEvaluatorSetup {

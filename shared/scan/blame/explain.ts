@@ -1,5 +1,4 @@
 import { CelError } from '../../cel/values.ts'
-import { MAX_LOOP_ERRORS } from '../../limits/blame.ts'
 import { oneOf } from './alternatives.ts'
 import { allOf, BLOCKED, blameOn, undecided } from './demands.ts'
 import type { FieldEvaluator } from './evaluator.ts'
@@ -7,6 +6,9 @@ import { type Blame, sourcesOf } from './origin.ts'
 import { blameItems, blameTest, blameValue } from './predicates.ts'
 import { type LoopForm, READS, type Term, type TermForm } from './terms.ts'
 import { collected, originOf } from './trace.ts'
+
+/** Errors after which a loop is not followed further. One field often has several. */
+const MAX_LOOP_ERRORS = 1000
 
 /**
  * What keeps a condition from having the wanted value; undefined if it has it. Unlike evaluation it

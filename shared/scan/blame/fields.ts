@@ -4,12 +4,6 @@ import { authorizerHost } from '../../apiserver/expressions/authorizer.ts'
 import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts'
 import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
-import {
-  MAX_FAILING_FIELDS,
-  MAX_FOOTPRINT_MARKS,
-  MAX_FOOTPRINT_TEXT,
-  MAX_REMEMBERED_BLAMES,
-} from '../../limits/blame.ts'
 import { Branches } from '../branches.ts'
 import type { FailingField } from '../report.ts'
 import { ranked } from './demands.ts'
@@ -19,6 +13,18 @@ import { isHarmless, withFix } from './fixes.ts'
 import { type Footprint, footprintOf } from './footprint.ts'
 import { lacksKey } from './predicates.ts'
 import { PolicyTerms, READS, type Term } from './terms.ts'
+
+/** Fields named by one finding. Enough for every container of a large Pod; nobody reads more. */
+export const MAX_FAILING_FIELDS = 50
+
+/** Explanations remembered per validation. Most manifests fail alike. */
+const MAX_REMEMBERED_BLAMES = 256
+
+/** Characters of an object that may identify a remembered explanation: ten long image references. */
+const MAX_FOOTPRINT_TEXT = 2048
+
+/** Values of an object that may identify a remembered explanation: a dozen for each of ten containers. */
+const MAX_FOOTPRINT_MARKS = 128
 
 interface FailedValidation {
   programs: PolicyPrograms

@@ -1,8 +1,10 @@
 import { DecodeError, type ServedKind } from '../../apiserver/catalog.ts'
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
-import { MAX_REMEMBERED_FIXES } from '../../limits/blame.ts'
 import type { FieldFix, FieldSteps } from '../report.ts'
 import { valueUnder } from './origin.ts'
+
+/** Fixes per kind whose stored value is remembered. A policy library has a few dozen. */
+const MAX_REMEMBERED_FIXES = 1000
 
 type Held = JsonValue | undefined
 

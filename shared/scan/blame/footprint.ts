@@ -1,6 +1,8 @@
 import { getOwn, isJsonObject, type JsonValue, stringifyJson } from '../../json.ts'
-import { MAX_FOOTPRINT_PARTS } from '../../limits/blame.ts'
 import { type LoopForm, READS, type Term } from './terms.ts'
+
+/** Fields that one value may stand for. Each nested condition can double them. */
+const MAX_FOOTPRINT_PARTS = 64
 
 const [LIST, MAP, END, WHOLE] = [Symbol('list'), Symbol('map'), Symbol('end'), Symbol('whole')]
 

@@ -1,5 +1,7 @@
 import { FILE_HEADERS_ONLY, formatPatch, type StructuredPatch, structuredPatch } from 'diff'
-import { MAX_DIFF_EDITS } from '../../limits/fixes.ts'
+
+/** Added and removed lines in the diff of one file. The work is quadratic in them, so past that the diff replaces the whole file. */
+export const MAX_DIFF_EDITS = 4000
 
 const CONTEXT_LINES = 3
 

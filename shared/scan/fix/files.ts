@@ -1,6 +1,6 @@
 import type { InputError } from '../../apiserver/source.ts'
 import { grouped } from '../../grouped.ts'
-import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
+import { MAX_FIX_SCANS } from '../../limits/scan.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { fieldText } from '../names.ts'
 import type { ScanReport } from '../report.ts'

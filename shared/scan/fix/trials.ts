@@ -1,5 +1,5 @@
 import { grouped } from '../../grouped.ts'
-import { MAX_FIX_SCANS } from '../../limits/fixes.ts'
+import { MAX_FIX_SCANS } from '../../limits/scan.ts'
 import type { ScanFile } from '../input.ts'
 import type { ScannedObject, ScanReport } from '../report.ts'
 import { harmBetween } from './compare.ts'

@@ -1,7 +1,6 @@
 import { evaluateAll, type Finding } from '../../engine/evaluation.ts'
 import { attestorsOf } from '../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../engine/messages/reporting.ts'
-import { MAX_PROBED_IMAGES } from '../../limits/scan-images.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { hasDigest } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -12,6 +11,9 @@ import { withOneImage } from './fields.ts'
 import type { PinnedRequest } from './pinning.ts'
 import { imagesRead, mayCompareDigests, sourceOf } from './sources.ts'
 import type { ImageCheck, ScanRun } from './types.ts'
+
+/** Distinct images of one object that are tried singly to find those at fault: the work is quadratic. */
+const MAX_PROBED_IMAGES = 24
 
 /** One call of the validating webhook. */
 export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {

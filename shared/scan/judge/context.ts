@@ -2,7 +2,7 @@ import type { ChainContext, ClusterState } from '../../apiserver/context.ts'
 import { bareNamespace, givenNamespace } from '../../apiserver/server/cluster.ts'
 import { pastContext } from '../../apiserver/server/stored.ts'
 import { StatusError } from '../../apiserver/status.ts'
-import { MAX_REQUEST_CEL_COST } from '../../limits/admission-policy.ts'
+import { MAX_REQUEST_CEL_COST } from '../../limits/api-server.ts'
 import { namespaceDoubt } from './guesses.ts'
 
 /** The context of one request. It traces nothing, and turns every guess into a doubt. */

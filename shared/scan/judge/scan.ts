@@ -1,4 +1,3 @@
-import { OBJECTS_AT_ONCE } from '../../limits/scan-results.ts'
 import { isOfKinds, isRule, kindOf } from '../cluster/kinds.ts'
 import { loadCluster, type ScanCluster } from '../cluster/load.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
@@ -13,6 +12,9 @@ import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import { ScanServer, type ServedRequest } from './server.ts'
 import { ScanTally } from './tally.ts'
+
+/** Objects whose images are checked side by side: enough to hide latency, too few to be throttled. */
+const OBJECTS_AT_ONCE = 8
 
 /** Judges every manifest of the files. Bad input is part of the report, and is never thrown. */
 export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<ScanReport> {

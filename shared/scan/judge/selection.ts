@@ -6,11 +6,13 @@ import {
   type PolicySelection,
   selectPolicies,
 } from '../../apiserver/policies/select.ts'
-import { MAX_REMEMBERED_SELECTIONS } from '../../limits/scan-results.ts'
 import type { PolicyInForce } from '../cluster/bindings.ts'
 import type { PolicyJudgement } from '../ports.ts'
 import type { DoubtingContext } from './context.ts'
 import { findingOf } from './finding.ts'
+
+/** Kinds of request whose matching policies are remembered. A repository has a few per namespace. */
+const MAX_REMEMBERED_SELECTIONS = 1024
 
 /** The policies to evaluate for a request, and what matching alone says of the others. */
 export interface SelectedPolicies {

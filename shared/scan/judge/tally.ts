@@ -1,4 +1,3 @@
-import { MAX_LISTED_RESULTS } from '../../limits/scan-results.ts'
 import {
   API_SERVER,
   type ScanFinding,
@@ -8,6 +7,9 @@ import {
   type VerdictCounts,
   WORST_FIRST,
 } from '../report.ts'
+
+/** Findings and objects in one report, which take up to about 150 MB. Further ones are only counted. */
+const MAX_LISTED_RESULTS = 250_000
 
 type Standing = keyof VerdictCounts
 

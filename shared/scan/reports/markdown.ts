@@ -2,11 +2,7 @@ import { counted, numberText } from '../../apiserver/display/numbers.ts'
 import type { InputError } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
-import {
-  MAX_FOLDED_ITEMS,
-  MAX_MARKDOWN_CHARS,
-  MAX_MARKDOWN_SPAN_CHARS,
-} from '../../limits/scan-reports.ts'
+import { MAX_FOLDED_ITEMS } from '../../limits/scan.ts'
 import { chunked } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
@@ -27,6 +23,12 @@ import {
   policyTitles,
   subjectText,
 } from './common/words.ts'
+
+/** A Markdown report, characters: GitHub refuses a comment of more than 65,536. */
+export const MAX_MARKDOWN_CHARS = 60_000
+
+/** One message or name in Markdown, characters: no single finding may use up a section. */
+const MAX_MARKDOWN_SPAN_CHARS = 400
 
 interface Section {
   title: string

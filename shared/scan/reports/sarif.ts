@@ -1,5 +1,4 @@
 import type { InputError } from '../../apiserver/source.ts'
-import { MAX_RELATED_LOCATIONS } from '../../limits/scan-reports.ts'
 import { chunked } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import {
@@ -22,6 +21,9 @@ import type { ReportSettings } from './common/settings.ts'
 import { summaryOf } from './common/summary.ts'
 import { webUrlOf } from './common/urls.ts'
 import { adviceText, detailsOf, subjectText, waiverText } from './common/words.ts'
+
+/** Further locations of one SARIF result: GitHub shows no more. */
+const MAX_RELATED_LOCATIONS = 100
 
 /** Scores that GitHub turns back into these words. */
 const SECURITY_SEVERITIES = new Map([

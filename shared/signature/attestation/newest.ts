@@ -1,7 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
 import { MAX_CONCURRENT_CALLS } from '../../limits/registry.ts'
 import {
-  ATTESTATION_SKEW_MS,
   MAX_COMPARED_LAYER_BYTES,
   MAX_COMPARED_LAYERS,
   MAX_SIGNATURE_READS,
@@ -16,6 +15,12 @@ import {
   type SignatureVerdict,
 } from '../layouts/examine.ts'
 import { UnwantedPredicate } from '../statement.ts'
+
+/**
+ * How much later than its manifest was created an attestation may be dated, milliseconds: the
+ * clocks of scanner, log and publisher differ.
+ */
+const ATTESTATION_SKEW_MS = 300_000
 
 /** Attestations up to this share of the bound are fetched several at a time. */
 const SMALL_SHARE = 1 / 64

@@ -1,5 +1,4 @@
 import { AdmissionError } from '../../errors.ts'
-import { MAX_ATTESTED_REFERRERS } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
@@ -18,6 +17,9 @@ import { dig, instantOf, malformed, quote, readDescriptor } from '../untrusted.t
 import { describeOmitted } from '../verdict.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
+
+/** Referrers of one artifact type whose own signatures are looked at, for one image and attestor. */
+const MAX_ATTESTED_REFERRERS = 128
 
 export interface ReferrerSources {
   registry: RegistrySession

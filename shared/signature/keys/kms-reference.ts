@@ -1,7 +1,9 @@
 import { AdmissionError } from '../../errors.ts'
-import { MAX_KMS_REFERENCE_CHARS } from '../../limits/kms.ts'
 import type { KmsKey, VaultKey } from '../../ports.ts'
 import { pathRefusal, schemeRefusal } from './kms-schemes.ts'
+
+/** A KMS reference, characters: the longest ARN KMS documents, plus scheme and endpoint. */
+const MAX_KMS_REFERENCE_CHARS = 2400
 
 /** A parsed `awskms://[ENDPOINT]/[ID|ALIAS|ARN]` reference, in cosign's syntax. */
 export interface KmsReference {

@@ -1,15 +1,23 @@
 import { Cache } from '../../cache.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import {
-  KMS_KEY_TTL_MS,
-  KMS_REFUSAL_TTL_MS,
-  KMS_STALE_MS,
-  KMS_STALE_RETRY_MS,
-} from '../../limits/kms.ts'
 import type { KmsKey, KmsPort, VaultKey, VaultPort } from '../../ports.ts'
 import type { VerifyingKey } from './key.ts'
 import { checkKmsSettings, type KmsSettings, resolveKeyReference } from './kms-reference.ts'
 import type { ConfirmCall, FetchedKey, ServiceKey } from './kms-service.ts'
+
+/** A KMS public key, milliseconds: key material never changes in place; an alias or a disabled key may. */
+export const KMS_KEY_TTL_MS = 300_000
+
+/** A KMS refusal, milliseconds: short, so that a grant takes effect soon. */
+export const KMS_REFUSAL_TTL_MS = 30_000
+
+/**
+ * How long an expired KMS public key is still used while KMS throttles or is down, milliseconds.
+ */
+export const KMS_STALE_MS = 600_000
+
+/** KMS is left alone this long after it failed while a stale key serves, milliseconds: an outage must not slow every request. */
+export const KMS_STALE_RETRY_MS = 5000
 
 /** Public keys that live in a key service. */
 export interface KmsKeys {

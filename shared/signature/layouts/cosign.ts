@@ -1,7 +1,6 @@
 import type { Bytes } from '../../bytes.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
-import { MAX_SIGNATURE_LAYERS } from '../../limits/signature.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import {
   type FoundSignatures,
@@ -23,6 +22,9 @@ import {
   readJson,
   readSignature,
 } from '../untrusted.ts'
+
+/** Layers of one `.sig` or `.att` manifest that are looked at: cosign's own bound. */
+export const MAX_SIGNATURE_LAYERS = 1000
 
 /** Media type of a layer whose blob is a simple-signing payload. */
 export const SIMPLE_SIGNING = 'application/vnd.dev.cosign.simplesigning.v1+json'

@@ -1,14 +1,18 @@
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import {
-  MAX_DETAIL_CHARS,
-  MAX_SIGNATURE_ATTEMPTS,
-  MAX_SIGNATURE_READS,
-  SIGNATURE_BATCH,
-} from '../../limits/signature.ts'
+import { MAX_SIGNATURE_READS, SIGNATURE_BATCH } from '../../limits/signature.ts'
 import type { FoundSignature, FoundSignatures, Omission } from '../content.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { Candidate, CheckStep, SignerIdentity } from '../types.ts'
 import { isContentError } from '../untrusted.ts'
+
+/** Signatures or attestations that are verified for one image and attestor before giving up. */
+export const MAX_SIGNATURE_ATTEMPTS = 250
+
+/**
+ * The detail reported for one candidate signature, characters: a full identity and issuer, but not
+ * all names of a hostile certificate.
+ */
+export const MAX_DETAIL_CHARS = 1000
 
 /** The result of examining one layout. */
 export interface LayoutResult {

@@ -1,6 +1,11 @@
 import { Cache } from '../../cache.ts'
-import { LAYOUT_HEAD_START_MS } from '../../limits/signature.ts'
 import type { LayoutResult } from './examine.ts'
+
+/**
+ * How long the place of a signer's last signature is searched alone, milliseconds: enough for a
+ * manifest and a blob from a nearby registry, and little to lose if the signer has changed tools.
+ */
+export const LAYOUT_HEAD_START_MS = 250
 
 /** The searches of both places where cosign stores signatures. Neither rejects. */
 export type CosignLayouts = Readonly<Record<'tag' | 'bundle', () => Promise<LayoutResult>>>

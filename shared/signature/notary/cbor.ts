@@ -1,6 +1,11 @@
 import { type Bytes, concat, fromUtf8, utf8 } from '../../bytes.ts'
-import { MAX_CBOR_DEPTH, MAX_CBOR_ITEMS } from '../../limits/signature.ts'
 import { malformed } from '../untrusted.ts'
+
+/** Nesting of a CBOR value, levels: a COSE envelope needs four. */
+const MAX_CBOR_DEPTH = 8
+
+/** Items of one CBOR value: a COSE envelope has about forty. */
+const MAX_CBOR_ITEMS = 500
 
 /** A CBOR value as COSE headers need it. Map keys are integers or strings, as COSE labels are. */
 export type CborValue =

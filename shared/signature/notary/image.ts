@@ -1,5 +1,5 @@
 import { AdmissionError, unreachable } from '../../errors.ts'
-import { MAX_NOTARY_ATTEMPTS, MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
+import { MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import type { Layout, SignatureVerdict } from '../layouts/examine.ts'
@@ -10,6 +10,9 @@ import { dig, malformed, readDescriptor } from '../untrusted.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'
+
+/** Notary Project signatures tried for one image, Kyverno's own `MaxSignatureAttempts`. */
+const MAX_NOTARY_ATTEMPTS = 10
 
 /** The artifact type of a Notary Project signature manifest. */
 export const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'

@@ -7,8 +7,6 @@ import {
   CRL_TIMEOUT_MS,
   MAX_CRL_BYTES,
   MAX_OCSP_BYTES,
-  MAX_REVOCATION_TTL_MS,
-  MAX_REVOCATION_URLS,
   OCSP_TIMEOUT_MS,
 } from '../../limits/signature.ts'
 import type { FetchPort } from '../../ports.ts'
@@ -20,6 +18,15 @@ import { readCrl } from './crl.ts'
 import { encodeRequest, readOcsp } from './ocsp.ts'
 import { asUnknown, isHeld, unknown } from './status.ts'
 import type { CertificateStatus, RevocationSource, RevocationStatus } from './types.ts'
+
+/** OCSP responders, and CRLs, asked about one certificate: real ones name one of each. */
+const MAX_REVOCATION_URLS = 2
+
+/**
+ * Longest time a revocation status is cached, milliseconds, however long it is valid: a revocation
+ * should take effect soon.
+ */
+export const MAX_REVOCATION_TTL_MS = 3_600_000
 
 export interface RevocationOptions {
   fetch: FetchPort

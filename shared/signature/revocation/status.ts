@@ -1,6 +1,5 @@
 import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { REVOCATION_SKEW_MS } from '../../limits/signature.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { signatureAlgorithmOf } from '../x509/algorithm.ts'
@@ -8,6 +7,9 @@ import { verifyUnder } from '../x509/chain.ts'
 import type { Extension } from '../x509/extensions.ts'
 import { DerReader, smallInteger, timeOf } from '../x509/reader.ts'
 import type { CertificateStatus } from './types.ts'
+
+/** How far the beginning of an OCSP response or a CRL may lie ahead, milliseconds: the difference between two clocks. */
+const REVOCATION_SKEW_MS = 5000
 
 /** OIDs of the extensions that CRLs and OCSP responses share. */
 export const REASON_CODE = '2.5.29.21'

@@ -5,8 +5,6 @@ import {
   MAX_CERTIFICATE_BYTES,
   MAX_CHAIN_CERTIFICATES,
   MAX_CHECKPOINT_CHARS,
-  MAX_LOG_ENTRIES,
-  MAX_PROOF_HASHES,
   MAX_TIMESTAMP_BYTES,
 } from '../../limits/signature.ts'
 import { type Envelope, openEnvelope } from '../dsse.ts'
@@ -16,6 +14,12 @@ import { dig, malformed, quote, readJson, readSignature } from '../untrusted.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { isSelfIssued } from '../x509/chain.ts'
 import type { OpenedBundle } from './types.ts'
+
+/** Entries of transparency logs, and timestamps, of one Sigstore bundle: what sigstore-go reads at most. */
+const MAX_LOG_ENTRIES = 32
+
+/** Hashes of an inclusion proof: a log of 2^63 entries has 63. */
+const MAX_PROOF_HASHES = 64
 
 /** A Sigstore bundle, read strictly. Nothing about it is verified. */
 export interface SigstoreBundle extends Evidence {

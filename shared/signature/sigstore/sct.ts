@@ -1,12 +1,14 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { type Bytes, concat, equal, toHex } from '../../bytes.ts'
-import { MAX_CERTIFICATE_TIMESTAMPS } from '../../limits/signature.ts'
 import { encodeDer, TAG } from '../der.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { DerReader, dottedOid } from '../x509/reader.ts'
 import { isWithin, type Validity } from './authority.ts'
+
+/** Signed certificate timestamps of one certificate: real ones have one to three. */
+const MAX_CERTIFICATE_TIMESTAMPS = 32
 
 /** A certificate transparency log. */
 export interface CertificateLog extends Validity {

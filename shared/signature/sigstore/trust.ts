@@ -1,10 +1,6 @@
 import { equal, fromBase64, sha256, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import {
-  MAX_POLICY_CHAIN_CERTIFICATES,
-  MAX_TSA_CERTIFICATES,
-  MAX_TSA_INTERMEDIATES,
-} from '../../limits/signature.ts'
+import { MAX_TSA_CERTIFICATES, MAX_TSA_INTERMEDIATES } from '../../limits/signature.ts'
 import { importVerifyingKey } from '../keys/key.ts'
 import { publicKeyFromPem } from '../keys/pem.ts'
 import type { SigstoreTrust } from '../types.ts'
@@ -16,6 +12,9 @@ import { ALWAYS, type Issuer, issuersOf } from './authority.ts'
 import { loadTrustedRoot } from './trusted-root.ts'
 import { createTimestampAuthority, type TimestampAuthority } from './tsa.ts'
 import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
+
+/** Certificates of a signer's chain in a policy: Kyverno's own bound. */
+const MAX_POLICY_CHAIN_CERTIFICATES = 11
 
 /**
  * Parses a policy's trust settings; this takes milliseconds, so cache the result. Each explicit key

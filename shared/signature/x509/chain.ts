@@ -1,10 +1,13 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { MAX_CERTIFICATES, MAX_CHAIN_CHECKS } from '../../limits/signature.ts'
+import { MAX_CERTIFICATES } from '../../limits/signature.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from '../keys/key.ts'
 import { signatureAlgorithmOf } from './algorithm.ts'
 import type { Certificate } from './certificate.ts'
 import { printName } from './name.ts'
+
+/** Certificate signatures checked while one chain is looked for: cross-signed certificates would branch without end. */
+const MAX_CHAIN_CHECKS = 30
 
 /** anyExtendedKeyUsage. */
 const ANY_PURPOSE = '2.5.29.37.0'

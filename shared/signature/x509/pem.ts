@@ -1,7 +1,10 @@
 import { fromBase64 } from '../../bytes.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import { MAX_TRUST_STORE_CHARS, MAX_TRUSTED_CERTIFICATES } from '../../limits/signature.ts'
+import { MAX_TRUST_STORE_CHARS } from '../../limits/signature.ts'
 import { type Certificate, parseCertificate } from './certificate.ts'
+
+/** Certificates of one trust store: the largest public lists have about 150. */
+const MAX_TRUSTED_CERTIFICATES = 200
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g
 

@@ -12,7 +12,7 @@ import {
 } from '#cli/emulators/publish/push.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { sha256Digest, utf8 } from '#shared/bytes.ts'
-import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { POD } from '#test/shared/apiserver/input/manifests.ts'
 import { policy, yamlOf } from '#test/shared/scan/scanned.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { REPORT_PAIRING_REVIEWS } from '#shared/limits/events.ts'
+import { REPORT_PAIRING_REVIEWS } from '#cli/commands/report/older-events.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from '../harness.ts'
 import { streamOf } from './report-logs.ts'

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder, readPolicyFiles } from '#cli/config/policy-files.ts'
 import { readText } from '#cli/files/read.ts'
-import { MAX_POLICY_BYTES } from '#shared/limits/documents.ts'
+import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 
 let folder: string
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { deflateSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { fragmentOf, readLink } from '#cli/pages/playground/link.ts'
-import { MAX_LINK_CHARS, MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
+import { fragmentOf, MAX_LINK_CHARS, readLink } from '#cli/pages/playground/link.ts'
+import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 
 const packed = (json: string) => `#v1.${deflateSync(json).toString('base64url')}`
 const GOOD = packed('{"object":"kind: Pod"}')

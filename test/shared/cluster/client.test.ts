@@ -3,9 +3,10 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { CallBudget } from '#shared/cluster/budget.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
+import { MAX_CLUSTER_CALLS } from '#shared/cluster/session.ts'
 import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_CLUSTER_CALLS, NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
+import { NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
 import {
   type ClusterError,
   type LocalClusterApi,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { CEL_PER_CALL_COST } from '#shared/cel/run/frame.ts'
 import type { Host, HostAnswer, HostCall } from '#shared/cel/types.ts'
-import { CEL_PER_CALL_COST } from '#shared/limits/cel.ts'
 import { type EvaluationResult, evaluate, matchConditions } from '#shared/policy/evaluate.ts'
 import { imagesOf } from '#shared/policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'

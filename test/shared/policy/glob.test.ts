@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_GLOB_CHARS } from '#shared/limits/documents.ts'
-import { compileGlob } from '#shared/policy/glob.ts'
+import { compileGlob, MAX_GLOB_CHARS } from '#shared/policy/glob.ts'
 
 const DIGEST = `sha256:${'a'.repeat(64)}`
 

@@ -1,8 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromHex, toHex } from '#shared/bytes.ts'
-import { MAX_DER_ELEMENTS } from '#shared/limits/signature.ts'
-import { ecdsaSignatureToRaw, encodeDer, readDer, readOnly } from '#shared/signature/der.ts'
+import {
+  ecdsaSignatureToRaw,
+  encodeDer,
+  MAX_DER_ELEMENTS,
+  readDer,
+  readOnly,
+} from '#shared/signature/der.ts'
 
 const bytes = (hex: string) => fromHex(hex.replaceAll(' ', ''))!
 

@@ -1,8 +1,11 @@
 import { numberText } from '#shared/apiserver/display/numbers.ts'
 import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
-import { MAX_TALLIED_NAMES, MAX_TALLY_ROWS } from '#shared/limits/events.ts'
+import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
 import { printable } from '#shared/reports/escape.ts'
 import type { ReviewOutcome } from './counts.ts'
+
+/** `countersign report --html`: rows of one table on the page, worst first: other formats have everything. */
+const MAX_TALLY_ROWS = 100
 
 export const LABELS: Readonly<Record<ReviewOutcome, string>> = {
   denied: 'Denied',

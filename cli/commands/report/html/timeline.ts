@@ -1,5 +1,7 @@
-import { MAX_TIMELINE_BARS } from '#shared/limits/events.ts'
 import { noCounts, OUTCOMES, type OutcomeCounts } from './counts.ts'
+
+/** `countersign report --html`: bars of the timeline, so that each is still visible on a phone. */
+const MAX_TIMELINE_BARS = 100
 
 export const MINUTE_MS = 60_000
 export const HOUR_MS = 60 * MINUTE_MS

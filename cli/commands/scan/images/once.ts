@@ -1,9 +1,12 @@
 import { Cache } from '#shared/cache.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { MAX_REMEMBERED_ANSWERS, MAX_REMEMBERED_BYTES } from '#shared/limits/scan-images.ts'
+import { MAX_REMEMBERED_BYTES } from '#shared/limits/scan.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
 import type { CredentialNames, RegistrySession } from '#shared/registry/types.ts'
 import type { Verifier } from '#shared/signature/types.ts'
+
+/** Answers of one kind that a scan remembers: more distinct images than a large cluster runs. */
+const MAX_REMEMBERED_ANSWERS = 5000
 
 type Answer<F extends (...args: never[]) => unknown> = Awaited<ReturnType<F>>
 

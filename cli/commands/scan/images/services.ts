@@ -1,6 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { OBJECT_DEADLINE_MS } from '#shared/limits/scan-images.ts'
 import type { ImageServices } from '#shared/scan/images/types.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
 import { localDeployment, localVariables } from '../../simulate/own/local.ts'
@@ -8,6 +7,9 @@ import { projectClients } from '../../test/live.ts'
 import { askingOnce } from './once.ts'
 import { recordedFetch } from './recorded.ts'
 import type { ScanImageOptions } from './types.ts'
+
+/** All outside calls for one object, milliseconds: two webhooks with the longest timeout. */
+const OBJECT_DEADLINE_MS = 60_000
 
 interface OpenServices {
   /** Each scan resolves its tags anew. */

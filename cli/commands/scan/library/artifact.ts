@@ -5,11 +5,7 @@ import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
-import {
-  LIBRARY_CALL_TIMEOUT_MS,
-  MAX_LIBRARY_BYTES,
-  MAX_LIBRARY_LAYERS,
-} from '#shared/limits/scan-library.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
 import { descriptorsOf } from '#shared/registry/manifest.ts'
@@ -21,6 +17,12 @@ import { cached } from './cache.ts'
 import { type LibraryContents, TOO_LARGE } from './contents.ts'
 import { unpackLayers } from './layers.ts'
 import { namesRegistry } from './source.ts'
+
+/** One request for a part of a library, milliseconds: enough for the largest on a slow line. */
+const LIBRARY_CALL_TIMEOUT_MS = 30_000
+
+/** Layers of one library: `kyverno oci push` makes one for each policy, and each takes a request. */
+const MAX_LIBRARY_LAYERS = 1000
 
 const LOOPBACK = /^(localhost|127\.0\.0\.1)(:\d+)?$/
 

@@ -4,7 +4,7 @@ import { cacheFolder } from '#cli/common/cache-folder.ts'
 import type { Io } from '#cli/common/io.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { type Bytes, sha256Digest } from '#shared/bytes.ts'
-import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 
 /**
  * The content of a valid digest, from the user's cache or else from `download`, which must verify it.

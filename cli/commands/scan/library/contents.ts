@@ -1,6 +1,6 @@
 import { badInput } from '#cli/common/errors.ts'
 import { decodeText } from '#cli/files/encoding.ts'
-import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 

@@ -5,7 +5,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { boundedBytes, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isDigest, sha256Digest } from '#shared/bytes.ts'
-import { MAX_LIBRARY_BYTES } from '#shared/limits/scan-library.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { isLibraryFile, libraryFile, TOO_LARGE } from './contents.ts'
 

@@ -1,7 +1,9 @@
 import { fileReason } from '#cli/files/file-reason.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
-import { MAX_NAMED_PATHS } from '#shared/limits/scan-command.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
+
+/** Paths that a notice names for each reason to pass one over. `--verbose` names all. */
+const MAX_NAMED_PATHS = 3
 
 type Reason =
   | 'excluded'

@@ -2,7 +2,7 @@ import { closeSync, createReadStream, fstatSync, openSync, readFileSync, readSyn
 import { boundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText } from '#cli/files/encoding.ts'
-import { MAX_SCAN_BYTES } from '#shared/limits/scan-command.ts'
+import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { PassedOver } from './omissions.ts'
 import type { DiskPath } from './paths.ts'

@@ -1,6 +1,8 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { STDIN_WAIT_MS } from '#shared/limits/scan-command.ts'
+
+/** A scan without a path waits this long for a pipe to start, milliseconds. Most charts take less. */
+const STDIN_WAIT_MS = 3000
 
 /**
  * Standard input, if something was sent there. CI jobs get a pipe that is empty or that stays idle.

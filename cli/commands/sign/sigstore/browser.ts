@@ -5,13 +5,16 @@ import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { BROWSER_LOGIN_MS, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
+import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import { networkCodeOf } from '#shared/registry/fetch.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
 import { serviceError } from './call.ts'
 import { serviceUrl } from './instance.ts'
+
+/** A login in the browser, milliseconds: time to find a second factor. */
+const BROWSER_LOGIN_MS = 300_000
 
 const SERVICE = 'the OIDC issuer'
 

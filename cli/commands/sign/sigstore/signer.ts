@@ -1,10 +1,12 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { FulcioSigner, type Signer } from '@sigstore/sign'
 import { localSigner } from '#cli/signing/keys.ts'
-import { CERTIFICATE_SLACK_MS } from '#shared/limits/signing.ts'
 import { checkedKey, type SigningKey } from '../key.ts'
 import { FETCH_OPTIONS, libraryReason, serviceError } from './call.ts'
 import type { IdentitySource } from './identity.ts'
+
+/** A Fulcio certificate is replaced this long before it ends, milliseconds: the log and the timestamp have to see it valid. */
+const CERTIFICATE_SLACK_MS = 180_000
 
 /** A key for one run, which is never stored. */
 export function ephemeralKey(): Promise<SigningKey> {

@@ -1,6 +1,8 @@
-import { PLAYGROUND_RUN_MS } from '#shared/limits/pages.ts'
 import { type PlaygroundOutcome, stopped } from '../outcome.ts'
 import type { PlaygroundState } from '../state.ts'
+
+/** One run in the playground, milliseconds: several policies can spend their whole CEL budget in it. */
+export const PLAYGROUND_RUN_MS = 30_000
 
 /** Runs the chain in a worker, one state at a time. */
 export class PlaygroundRunner {

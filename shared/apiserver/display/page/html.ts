@@ -1,5 +1,8 @@
-import { MAX_SHOWN_CHARS, MAX_SHOWN_ITEMS } from '../../../limits/pages.ts'
+import { MAX_SHOWN_ITEMS } from '../../../limits/pages.ts'
 import { counted, numberText } from '../numbers.ts'
+
+/** One message, value or line on a page, characters: a browser takes seconds to wrap a megabyte. */
+const MAX_SHOWN_CHARS = 4000
 
 /** HTML that is safe to put on a page. */
 export interface Markup {

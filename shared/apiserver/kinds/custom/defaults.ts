@@ -1,8 +1,13 @@
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
-import { MAX_DEFAULTED_VALUES } from '../../../limits/kinds.ts'
 import { fieldAt, objectAt } from '../../fields.ts'
 import { StatusError } from '../../status.ts'
 import { memberSchema } from './schema.ts'
+
+/**
+ * Values that a CRD's defaults add to one object. Defaults inside defaulted lists multiply, and etcd
+ * would not take an object with this many.
+ */
+const MAX_DEFAULTED_VALUES = 500_000
 
 /** Sets a CRD's defaults where a field is absent, or null without being nullable. */
 export function withSchemaDefaults(object: JsonObject, root: JsonObject): JsonValue {

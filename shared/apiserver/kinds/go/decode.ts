@@ -5,10 +5,12 @@ import {
   setOwn,
   stringifyJson,
 } from '../../../json.ts'
-import { MAX_UNKNOWN_FIELDS } from '../../../limits/kinds.ts'
 import { DecodeError, type ServedKind } from '../../catalog.ts'
 import { leafOf } from './leaves.ts'
 import type { GoField, GoType } from './types.ts'
+
+/** Unknown fields reported for one built-in object: the API server's decoder stops listing here. */
+export const MAX_UNKNOWN_FIELDS = 100
 
 /** Changes structs and maps before their members are read. */
 export interface ValueRewrite {

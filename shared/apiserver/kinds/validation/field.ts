@@ -1,9 +1,14 @@
 import { getOwn, isJsonEqual, isJsonObject, type JsonValue } from '../../../json.ts'
-import { MAX_FIELD_ERRORS } from '../../../limits/validation.ts'
 import type { ChainContext } from '../../context.ts'
 import { listAt, stringAt, stringsAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { printed, quoted } from './printed.ts'
+
+/**
+ * Field errors kept for one object. Each is hundreds of characters long, and three bytes of input
+ * can cause several.
+ */
+export const MAX_FIELD_ERRORS = 200
 
 /** What is wrong with a text; empty if nothing is. */
 export type TextRule = (text: string) => string[]

@@ -1,5 +1,8 @@
-import { CEL_MAX_TYPE_SIZE, CEL_MAX_TYPE_STEPS } from '../../../limits/cel.ts'
+import { CEL_MAX_TYPE_SIZE } from '../../../limits/cel.ts'
 import { DYN, isDyn, paramOf, sameType, type Type, withParams } from '../type.ts'
+
+/** CEL: comparisons of types while one expression is checked; the largest real policies need some thousands. */
+const CEL_MAX_TYPE_STEPS = 10_000_000
 
 /** Thrown when types grow past their bounds: the expression is refused. Never leaves the compiler. */
 export class TypeLimit extends Error {

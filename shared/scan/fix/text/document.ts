@@ -1,6 +1,5 @@
 import { isSeq } from 'yaml'
 import { isJsonEqual, type JsonValue } from '../../../json.ts'
-import { MAX_EDITED_CHARS } from '../../../limits/fixes.ts'
 import { readManifests } from '../../read/manifests.ts'
 import type { FieldSteps } from '../../report.ts'
 import type { FieldEdit, RefuseEdit } from '../edit.ts'
@@ -10,6 +9,9 @@ import { removingSplices } from './remove.ts'
 import { settingSplices } from './set.ts'
 import { EditedSource, spliced, startOf } from './source.ts'
 import { hasAction } from './templates.ts'
+
+/** A document that is edited, characters: its syntax tree takes about a hundred times as much memory. */
+const MAX_EDITED_CHARS = 2_000_000
 
 /** Edits, none inside another, for the object that a scan placed at this line and column. */
 export interface ObjectEdits {

@@ -1,13 +1,17 @@
 import type { NonEmpty } from '../../../grouped.ts'
-import {
-  MAX_EXCERPT_CHARS,
-  MAX_EXCERPT_PARENTS,
-  MAX_PARENT_DISTANCE,
-} from '../../../limits/scan-reports.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { ScanFile } from '../../input.ts'
 import type { ScanFinding, ScannedObject } from '../../report.ts'
 import { isConfidential } from './secrets.ts'
+
+/** The marked part of an excerpt, and what precedes it, characters each: JSON may be one line. */
+const MAX_EXCERPT_CHARS = 100
+
+/** Enclosing keys above an excerpt: enough to reach a container's name from its securityContext. */
+const MAX_EXCERPT_PARENTS = 2
+
+/** Lines searched for those keys: keeps a long list of faulty items linear. */
+const MAX_PARENT_DISTANCE = 100
 
 /**
  * A line around a finding's region, ready to print. Besides the region it has only keys and the

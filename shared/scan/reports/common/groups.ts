@@ -1,5 +1,5 @@
 import type { NonEmpty } from '../../../grouped.ts'
-import { MAX_FOLDED_ITEMS } from '../../../limits/scan-reports.ts'
+import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../../report.ts'
 
 export interface ObjectFinding {

@@ -1,5 +1,7 @@
-import { MAX_MEMO_BRANCHES } from '../../../limits/scan-reports.ts'
 import { Branches } from '../../branches.ts'
+
+/** Remembered texts under one key: messages that name their object never come again. */
+const MAX_MEMO_BRANCHES = 1000
 
 /**
  * Finished texts by the values that they are made of. Thousands of findings share a few hundred

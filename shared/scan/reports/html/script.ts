@@ -1,5 +1,7 @@
-import { PAGE_BATCH_ITEMS } from '../../../limits/scan-reports.ts'
 import { COLUMNS } from './data.ts'
+
+/** Groups or findings that the HTML page draws at a time: keeps typing in its search smooth. */
+const PAGE_BATCH_ITEMS = 50
 
 /**
  * Filters and groups the rows, and draws only those that are opened. It is text because a report

@@ -1,4 +1,4 @@
-import { MAX_FOLDED_ITEMS } from '../../../limits/scan-reports.ts'
+import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { PlacedField, ScanFinding, ScanRegion } from '../../report.ts'
 import { TextMemo } from '../common/memo.ts'

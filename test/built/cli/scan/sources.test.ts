@@ -1,6 +1,6 @@
 import { symlinkSync, truncateSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { MAX_SCAN_BYTES } from '#shared/limits/scan-command.ts'
+import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { folderWith, piped } from '#test/cli/commands/scan/folder.ts'
 import { bad, ENCODINGS, good, POLICY } from '#test/cli/commands/scan/samples.ts'
 

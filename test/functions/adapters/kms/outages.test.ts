@@ -3,8 +3,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { type AwsKmsOptions, createAwsKms } from '#functions/adapters/kms/aws.ts'
 import type { AdmissionError } from '#shared/errors.ts'
-import { KMS_CALL_TIMEOUT_MS, KMS_KEY_TTL_MS, KMS_STALE_MS } from '#shared/limits/kms.ts'
-import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
+import { createKmsKeys, KMS_KEY_TTL_MS, KMS_STALE_MS } from '#shared/signature/keys/kms.ts'
 import { derOf, keyPair, never } from '#test/shared/signature/setup.ts'
 
 const CREDENTIALS = { accessKeyId: 'test', secretAccessKey: 'test' }

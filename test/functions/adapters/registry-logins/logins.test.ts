@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import {
   LOGIN_REFUSAL_TTL_MS,
   LOGIN_SLACK_MS,
-  MAX_REGISTRY_TOKEN_TTL_MS,
-} from '#shared/limits/registry.ts'
+} from '#functions/adapters/registry-credentials/cache.ts'
+import { MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { FetchInit } from '#shared/ports.ts'
 import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
 import {

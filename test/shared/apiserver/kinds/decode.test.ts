@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { MAX_UNKNOWN_FIELDS } from '#shared/apiserver/kinds/go/decode.ts'
 import { JsonDouble, type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
-import { MAX_UNKNOWN_FIELDS } from '#shared/limits/kinds.ts'
 import { holding, kindOf, valueAt } from './served.ts'
 
 const decoded = (kind: string, path: string, value: JsonValue) =>

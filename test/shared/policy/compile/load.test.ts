@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { MAX_POLICY_BYTES } from '#shared/limits/documents.ts'
+import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 import { MAX_ERRORS, MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { keyAttestor, listed, load, PEM, policyDocument, said } from '../documents.ts'

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { MAX_FAILING_FIELDS } from '#shared/limits/blame.ts'
-import { findFailingFields } from '#shared/scan/blame/fields.ts'
+import { findFailingFields, MAX_FAILING_FIELDS } from '#shared/scan/blame/fields.ts'
 import { creationOf, describeFailingField, holds, programsFor, withFixes } from './blamed.ts'
 
 const THING: JsonObject = {

@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { MAX_DIFF_EDITS } from '#shared/limits/fixes.ts'
-import { unifiedDiff } from '#shared/scan/fix/diff.ts'
+import { MAX_DIFF_EDITS, unifiedDiff } from '#shared/scan/fix/diff.ts'
 
 const MANY = ['a\nb\nc\n---\n'.repeat(600), 'a\nb\nnew\nc\n---\n'.repeat(600)] as const
 const TOO_MANY = [

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_LINES } from '#shared/limits/inputs.ts'
+import { MAX_DOCUMENT_CHARS } from '#shared/limits/inputs.ts'
 import { MAX_ERRORS } from '#shared/limits/review.ts'
 import { readManifests } from '#shared/scan/read/manifests.ts'
+import { MAX_DOCUMENT_LINES } from '#shared/yaml/document.ts'
 
 const yaml = (kind: string) => `apiVersion: v1\nkind: ${kind}\n`
 const json = (kind: string) => `{"apiVersion":"v1","kind":"${kind}"}`

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { MAX_MARKDOWN_CHARS, REPORT_CHUNK_CHARS } from '#shared/limits/scan-reports.ts'
+import { REPORT_CHUNK_CHARS } from '#shared/reports/chunks.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/scan/reports/formats.ts'
+import { MAX_MARKDOWN_CHARS } from '#shared/scan/reports/markdown.ts'
 import { elementsOf, errorsOfReport } from '#test/cli/commands/report-schemas.ts'
 import {
   BY_USER,

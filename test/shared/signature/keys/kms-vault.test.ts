@@ -3,15 +3,16 @@ import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
 import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { createVault } from '#functions/adapters/kms/vault.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
+import type { VaultPort, VaultPublicKey, VaultVerification } from '#shared/ports.ts'
+import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import {
+  createKmsKeys,
   KMS_KEY_TTL_MS,
   KMS_REFUSAL_TTL_MS,
   KMS_STALE_MS,
   KMS_STALE_RETRY_MS,
-} from '#shared/limits/kms.ts'
-import type { VaultPort, VaultPublicKey, VaultVerification } from '#shared/ports.ts'
-import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
-import { createKmsKeys, type KmsKeysOptions } from '#shared/signature/keys/kms.ts'
+  type KmsKeysOptions,
+} from '#shared/signature/keys/kms.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { startVault, type VaultEmulator, type VaultFailure } from '#test/fakes/vault/server.ts'
 import { type VaultSigningKey, vaultSigner } from '#test/fakes/vault/signer.ts'

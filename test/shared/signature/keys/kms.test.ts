@@ -7,16 +7,17 @@ import { kmsSigner, localSigner } from '#cli/emulators/publish/signer.ts'
 import { createAwsKms } from '#functions/adapters/kms/aws.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
+import type { KmsKey, KmsPort, KmsPublicKey } from '#shared/ports.ts'
+import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
+import type { SignatureAlgorithm } from '#shared/signature/keys/key.ts'
 import {
+  createKmsKeys,
   KMS_KEY_TTL_MS,
   KMS_REFUSAL_TTL_MS,
   KMS_STALE_MS,
   KMS_STALE_RETRY_MS,
-} from '#shared/limits/kms.ts'
-import type { KmsKey, KmsPort, KmsPublicKey } from '#shared/ports.ts'
-import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
-import type { SignatureAlgorithm } from '#shared/signature/keys/key.ts'
-import { createKmsKeys, type KmsKeysOptions } from '#shared/signature/keys/kms.ts'
+  type KmsKeysOptions,
+} from '#shared/signature/keys/kms.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { derOf, detailsOf, keyPair, NO_KMS, NOW, never, openStage, type Stage } from '../setup.ts'
 

@@ -1,7 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { LAYOUT_HEAD_START_MS } from '#shared/limits/signature.ts'
 import type { LayoutResult } from '#shared/signature/layouts/examine.ts'
-import { LayoutHabits } from '#shared/signature/layouts/habits.ts'
+import { LAYOUT_HEAD_START_MS, LayoutHabits } from '#shared/signature/layouts/habits.ts'
 import { admit, createWorld, podWith, policyText, type World } from '#test/fakes/world.ts'
 
 let world: World

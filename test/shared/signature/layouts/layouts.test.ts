@@ -11,11 +11,11 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
 import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
-import { MAX_SIGNATURE_LAYERS, MAX_SIGNATURE_READS } from '#shared/limits/signature.ts'
+import { MAX_SIGNATURE_READS } from '#shared/limits/signature.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
-import { OCI11_SIGNATURE } from '#shared/signature/layouts/cosign.ts'
+import { MAX_SIGNATURE_LAYERS, OCI11_SIGNATURE } from '#shared/signature/layouts/cosign.ts'
 import {
   createCertificateAttestor,
   createKeylessAttestor,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { MAX_FIELD_ERRORS } from '#shared/apiserver/kinds/validation/field.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { MAX_FIELD_ERRORS } from '#shared/limits/validation.ts'
 import { play } from '../../play.ts'
 import { ADMIN, type Edits, edited, OVENS, sample } from './samples.ts'
 import { type ObjectRow, TABLES } from './tables.ts'

@@ -1,0 +1,20 @@
+import { MIB } from './units.ts'
+
+/** All files of one scan, bytes. They are held as text, and V8's longest string has 512 MiB. */
+export const MAX_SCAN_BYTES = 400 * MIB
+
+import { KIB } from './units.ts'
+
+/** A manifest or blob that a scan remembers, bytes: enough for a signature, not for an SBOM. */
+export const MAX_REMEMBERED_BYTES = 16 * KIB
+
+import { MIB } from './units.ts'
+
+/** One policy library, unpacked, bytes: fifty policies take a fifth of a MiB. */
+export const MAX_LIBRARY_BYTES = 16 * MIB
+
+/** Places, fields, notices or causes in a folded list: the rest would push the verdict off the screen. */
+export const MAX_FOLDED_ITEMS = 5
+
+/** Scans that one run may spend on proving fixes. One is enough unless fixes have to be taken back. */
+export const MAX_FIX_SCANS = 64
