@@ -25,8 +25,6 @@ export const MAX_PATCHED_CHARS = 8 * MIB
 export const MAX_WEBHOOK_RETRIES = 10
 export const MAX_WEBHOOK_REDIRECTS = 10
 
-import { KIB } from './units.ts'
-
 /** The `valueExpression` of an audit annotation, bytes; the API server's limit. */
 export const MAX_VALUE_EXPRESSION_BYTES = 5 * KIB
 

@@ -9,8 +9,6 @@ export const MAX_DOCUMENT_CHARS = 8 * MIB
 /** Values in one document, aliases expanded: 3 MiB of JSON at 10 bytes a value. */
 export const MAX_DOCUMENT_VALUES = 300_000
 
-import { MIB } from './units.ts'
-
 /** Nesting of a JSON body, levels: Go's decoder stops at 10,000; no Kubernetes object comes near 500. */
 export const MAX_JSON_DEPTH = 500
 

@@ -1,14 +1,10 @@
-import { MIB } from './units.ts'
+import { KIB, MIB } from './units.ts'
 
 /** All files of one scan, bytes. They are held as text, and V8's longest string has 512 MiB. */
 export const MAX_SCAN_BYTES = 400 * MIB
 
-import { KIB } from './units.ts'
-
 /** A manifest or blob that a scan remembers, bytes: enough for a signature, not for an SBOM. */
 export const MAX_REMEMBERED_BYTES = 16 * KIB
-
-import { MIB } from './units.ts'
 
 /** One policy library, unpacked, bytes: fifty policies take a fifth of a MiB. */
 export const MAX_LIBRARY_BYTES = 16 * MIB
