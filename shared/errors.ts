@@ -46,6 +46,8 @@ export type ErrorCode =
   | 'REVOCATION_UNKNOWN'
   | 'SEAL_KEY_UNAVAILABLE'
   | 'SEAL_TOO_LARGE'
+  // the command line
+  | 'COMMAND_FAILED'
   // time
   | 'DEADLINE_EXCEEDED'
   | 'INTERNAL'

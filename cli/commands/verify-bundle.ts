@@ -1,6 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import { Command } from 'commander'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
 import { publicGoodSeed } from '#cli/config/trust/seed.ts'
@@ -84,17 +85,14 @@ async function signerOf(options: VerifyBundleOptions): Promise<SigstoreSigner> {
   const { key, certificateIdentity: subject, certificateOidcIssuer: issuer } = options
   if (key !== undefined) {
     if (subject !== undefined || issuer !== undefined) {
-      throw new AdmissionError('CONFIG_INVALID', 'give either --key or an identity, not both')
+      throw new CommandError('give either --key or an identity, not both')
     }
     const { text } = await readText(key, 'KEY_INVALID')
     const spki = publicKeyFromPem(text)
     return { key: await importVerifyingKey(spki), spki }
   }
   if (!subject || !issuer) {
-    throw new AdmissionError(
-      'CONFIG_INVALID',
-      'give --certificate-identity and --certificate-oidc-issuer, or --key',
-    )
+    throw new CommandError('give --certificate-identity and --certificate-oidc-issuer, or --key')
   }
   return { identity: await createIdentityMatcher([{ subject, issuer }]) }
 }
@@ -135,13 +133,13 @@ async function readBytes(file: string, maxBytes: number): Promise<Bytes> {
   try {
     const { size } = await stat(file)
     if (size > maxBytes) {
-      throw new AdmissionError('CONFIG_INVALID', `${file} is larger than ${maxBytes} bytes`)
+      throw new CommandError(`${file} is larger than ${maxBytes} bytes`)
     }
     return new Uint8Array(await readFile(file))
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
     const reason = thrown instanceof Error ? thrown.message : String(thrown)
-    throw new AdmissionError('CONFIG_INVALID', `cannot read ${file}: ${reason}`, { cause: thrown })
+    throw new CommandError(`cannot read ${file}: ${reason}`, { cause: thrown })
   }
 }
 

@@ -31,7 +31,7 @@ export function configOption(need: Need, description = 'the config'): Option {
 
 /**
  * Fills in a `configOption` that was not given. Returns a note if the choice is not obvious.
- * Throws `CONFIG_INVALID` if a config is needed, or named by the variable, and is not there.
+ * Throws `CommandError` if a config is needed, or named by the variable, and is not there.
  */
 export function settleConfig(command: Command, env: Io['env']): string | undefined {
   const options = command.opts()

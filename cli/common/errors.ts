@@ -1,14 +1,21 @@
 import { countErrors } from '#cli/files/errors.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
 import { editDistance } from '#shared/edit-distance.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 
-export function badInput(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
+/** Ends a command with exit code 2: a usage error, an interrupted run, a port in use and so on. */
+export class CommandError extends AdmissionError {
+  constructor(message: string, options?: { cause?: unknown; errors?: readonly Diagnostic[] }) {
+    super('COMMAND_FAILED', message, options)
+  }
 }
 
-/** Throws `CONFIG_INVALID` with the place of each error, if there is any. */
+export function badInput(message: string): CommandError {
+  return new CommandError(message)
+}
+
+/** Throws `CommandError` with the place of each error, if there is any. */
 export function throwIfErrors(found: readonly InputError[]): void {
   if (found.length === 0) return
   const errors = found.slice(0, MAX_LISTED_ERRORS).map(({ place, message }) => ({
@@ -16,7 +23,7 @@ export function throwIfErrors(found: readonly InputError[]): void {
     message,
   }))
   const first = found.length > errors.length ? `; the first ${errors.length}:` : ''
-  throw new AdmissionError('CONFIG_INVALID', `${countErrors(found)}${first}`, { errors })
+  throw new CommandError(`${countErrors(found)}${first}`, { errors })
 }
 
 /** Comparing names takes quadratic time, and their start is enough to rank them. */
@@ -34,9 +41,9 @@ export function suggestion(wanted: string, known: readonly string[]): string {
   return nearest === undefined ? '' : `; the closest is ${nearest.name}`
 }
 
-/** Throws `CONFIG_INVALID` after SIGINT or SIGTERM: half a run has no verdict. */
+/** Throws `CommandError` after SIGINT or SIGTERM: half a run has no verdict. */
 export function refuseInterrupted(signal: AbortSignal): void {
-  if (signal.aborted) throw badInput('interrupted')
+  if (signal.aborted) throw new CommandError('interrupted')
 }
 
 /** Suggests `--plain-http` for the TLS errors that a plain HTTP registry causes. */

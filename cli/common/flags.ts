@@ -38,7 +38,7 @@ export function chainFlags() {
   }
 }
 
-/** The value of `--operation`, in any case. Throws `CONFIG_INVALID` unless it is one of `allowed`. */
+/** The value of `--operation`, in any case. Throws `CommandError` unless it is one of `allowed`. */
 export function operationOf<T extends Operation>(
   typed: string | undefined,
   allowed: readonly T[],

@@ -12,7 +12,7 @@ export const STDIN = 'STDIN'
 /** The files that kubectl reads in a folder. */
 export const MANIFEST_NAME = /\.(ya?ml|json)$/i
 
-/** The text of a file, a pipe or, for `-`, standard input. Throws `CONFIG_INVALID`. */
+/** The text of a file, a pipe or, for `-`, standard input. Throws `CommandError`. */
 export async function readInput(io: Io, name: string): Promise<TextFile> {
   const file = name === '-' ? STDIN : name
   try {
@@ -38,7 +38,7 @@ export async function boundedBytes(
   return Buffer.concat(chunks)
 }
 
-/** Throws `CONFIG_INVALID` if more than one of these paths is `-`. */
+/** Throws `CommandError` if more than one of these paths is `-`. */
 export function refuseStdinTwice(paths: readonly (string | undefined)[]): void {
   if (paths.filter((each) => each === '-').length > 1)
     throw badInput('standard input can be read only once')

@@ -3,7 +3,7 @@ import {
   type NodeServerOptions,
   startNodeServer,
 } from '#functions/runtimes/node.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { CommandError } from './errors.ts'
 
 /** The options with which the user chose the address, for messages. */
 export interface AddressFlags {
@@ -11,7 +11,7 @@ export interface AddressFlags {
   port: string
 }
 
-/** Starts a server. Throws `CONFIG_INVALID`, naming the option to change, if the address cannot be had. */
+/** Starts a server. Throws `CommandError`, naming the option to change, if the address cannot be had. */
 export function listen(options: NodeServerOptions, flags: AddressFlags): Promise<NodeServer> {
   return explainListening(startNodeServer(options), options, flags)
 }
@@ -38,27 +38,26 @@ export async function explainListening<T>(
     }
     const message = messages[(thrown as { code?: string }).code ?? '']
     if (message === undefined) throw thrown
-    throw new AdmissionError('CONFIG_INVALID', message, { cause: thrown })
+    throw new CommandError(message, { cause: thrown })
   }
 }
 
-/** The value of an option as a whole number. Throws `CONFIG_INVALID`. */
+/** The value of an option as a whole number. Throws `CommandError`. */
 export function wholeNumber(flag: string, text: string, least: number, most: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : Number.NaN
   if (value >= least && value <= most) return value
   const message = `${flag} ${text}: expected a number from ${least} to ${most}`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new CommandError(message)
 }
 
-/** The value of an option as a port; 0 is any free one. Throws `CONFIG_INVALID`. */
+/** The value of an option as a port; 0 is any free one. Throws `CommandError`. */
 export function portOf(flag: string, text: string): number {
   return wholeNumber(flag, text, 0, 65_535)
 }
 
-/** The value of an option as an address to listen on. Throws `CONFIG_INVALID`. */
+/** The value of an option as an address to listen on. Throws `CommandError`. */
 export function hostOf(flag: string, text: string | undefined): string | undefined {
   // To Node an empty address, as from a variable that is not set, means every interface.
-  if (text?.trim() === '')
-    throw new AdmissionError('CONFIG_INVALID', `${flag}: expected an address`)
+  if (text?.trim() === '') throw new CommandError(`${flag}: expected an address`)
   return text?.replace(/^\[(.*)\]$/, '$1')
 }

@@ -17,7 +17,7 @@ export function outputFileOption(): Option {
 
 /**
  * Writes what `render` gives to a file, without colours, or else to standard output, which `-` also
- * names. Text from outside stays text: see `escapeOutput`. Throws `CONFIG_INVALID`.
+ * names. Text from outside stays text: see `escapeOutput`. Throws `CommandError`.
  */
 export async function writeOutput(
   io: Io,

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { badInput } from './errors.ts'
 
-/** Reads one line from a terminal. Throws `CONFIG_INVALID` on Ctrl-C, Ctrl-D or the signal. */
+/** Reads one line from a terminal. Throws `CommandError` on Ctrl-C, Ctrl-D or the signal. */
 export function prompt(
   terminal: { input: NodeJS.ReadableStream; output: NodeJS.WritableStream; signal: AbortSignal },
   question: string,

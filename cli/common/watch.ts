@@ -47,7 +47,7 @@ export class DiskWatch {
     for (const name of subfoldersOf(where)) this.tree(path.join(where, name), wants)
   }
 
-  /** Resolves after a change, also an earlier one, or on abort. Throws `CONFIG_INVALID` if one could be missed. */
+  /** Resolves after a change, also an earlier one, or on abort. Throws `CommandError` if one could be missed. */
   async changed(signal: AbortSignal): Promise<void> {
     if (this.#failure) throw this.#failure
     if (signal.aborted) return

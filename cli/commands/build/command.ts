@@ -2,6 +2,7 @@ import path from 'node:path'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { placeholderNotes } from '#cli/common/placeholder.ts'
@@ -112,10 +113,10 @@ async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
   return deployment
 }
 
-/** Throws `CONFIG_INVALID` where nothing can be written to the folder. */
+/** Throws `CommandError` where nothing can be written to the folder. */
 async function writeBundles(deployment: Deployment, outDir: string): Promise<BundleReport[]> {
   if (outDir.trim() === '') {
-    throw new AdmissionError('CONFIG_INVALID', '--out: expected the name of a folder')
+    throw new CommandError('--out: expected the name of a folder')
   }
   const begun = await missingFolders(outDir)
   try {
@@ -127,7 +128,7 @@ async function writeBundles(deployment: Deployment, outDir: string): Promise<Bun
     const reason = thrown instanceof AdmissionError ? thrown.message : knownFileReason(thrown)
     if (reason === undefined) throw thrown
     const message = `--out ${JSON.stringify(outDir)}: ${reason}`
-    throw new AdmissionError('CONFIG_INVALID', message, { cause: thrown })
+    throw new CommandError(message, { cause: thrown })
   }
 }
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { CommandError } from '#cli/common/errors.ts'
 import { missingFolders, removeAll } from '#cli/files/write.ts'
-import { AdmissionError } from '#shared/errors.ts'
 
 /** A function bundle to be written: its output folder and files. */
 export interface NewBundle {
@@ -13,12 +13,12 @@ export interface NewBundle {
 /** The file names a build writes. A folder with anything else in it holds the user's own files. */
 const BUNDLE_FILE = /\.(mjs|mjs\.LEGAL\.txt)$/
 
-/** Throws `CONFIG_INVALID` unless the path is free or holds only an earlier function bundle. */
+/** Throws `CommandError` unless the path is free or holds only an earlier function bundle. */
 export async function assertReplaceable(folder: string): Promise<void> {
   const other = await foreignIn(folder)
   if (other === undefined) return
   const message = `${folder} ${other}: name another folder with --out, or remove it`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new CommandError(message)
 }
 
 /** Removes a function bundle of an earlier build; leaves a path with other content alone. */

@@ -2,6 +2,7 @@ import path from 'node:path'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
@@ -69,7 +70,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const context = { config: read.config, platform: platformOf(io), now }
   const verdict = await examineBundle(out, utf8(text), context)
   // Never write a policy bundle that the functions would refuse.
-  if (verdict.verdict === 'refused') throw new AdmissionError('CONFIG_INVALID', verdict.reason)
+  if (verdict.verdict === 'refused') throw new CommandError(verdict.reason)
   await writeWhole([{ file: out, content: text }])
   report(io, options.output, verdict)
   if (options.output === 'text') io.out(ROLLOUT_ORDER)
@@ -103,13 +104,13 @@ async function verdictOn(
 function settingsOf({ policyBundle }: Config, file: string): PolicyBundleConfig {
   if (policyBundle !== undefined) return policyBundle
   const message = `${file} has no policyBundle: it says where functions find bundles, and whose signature counts`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new CommandError(message)
 }
 
 function timesOf({ sequence, expiresIn }: BundleOptions, now: number): BundleTimes {
   const number = sequence === undefined ? Math.floor(now / 1000) : Number(sequence)
   if (!Number.isSafeInteger(number) || number < 1) {
-    throw new AdmissionError('CONFIG_INVALID', '--sequence: expected a whole number above 0')
+    throw new CommandError('--sequence: expected a whole number above 0')
   }
   const lifetimeMs = expiresIn === undefined ? undefined : lifetimeOf(expiresIn)
   return {
@@ -123,10 +124,7 @@ function lifetimeOf(text: string): number {
   const [, count, unit] = /^([1-9]\d{0,4})(m|h|d)$/.exec(text) ?? []
   const ms = { m: 60_000, h: 3_600_000, d: 86_400_000 }[unit ?? '']
   if (ms !== undefined) return Number(count) * ms
-  throw new AdmissionError(
-    'CONFIG_INVALID',
-    '--expires-in: expected minutes, hours or days, such as 30d',
-  )
+  throw new CommandError('--expires-in: expected minutes, hours or days, such as 30d')
 }
 
 /** Pins the deployment's KMS public keys, using the AWS credentials of the user. */

@@ -1,8 +1,9 @@
 import { Command, Option } from 'commander'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import type { Profile } from '#shared/cel/types.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { answerLines } from './batch.ts'
 import { readObject } from './inputs.ts'
@@ -153,7 +154,7 @@ function dataOf({ record, issues, variables }: CelAnswer): unknown {
 }
 
 function invalid(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
+  return new CommandError(message)
 }
 
 const HELP = `

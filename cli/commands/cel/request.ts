@@ -1,7 +1,8 @@
+import { CommandError } from '#cli/common/errors.ts'
 import { fromTagged } from '#shared/cel/library/tagged.ts'
 import type { Profile, TypeName } from '#shared/cel/types.ts'
 import type { CelValue } from '#shared/cel/values.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
 
 /** The input variables of an admission policy expression. */
@@ -55,7 +56,7 @@ export const PROFILES: readonly Profile[] = ['kubernetes', 'kyverno', 'spec']
 
 /**
  * Parses an NDJSON request; `profile` is the default for requests that name none. Unknown members
- * are ignored, so test cases can be piped in unchanged. Throws `CONFIG_INVALID` naming the invalid
+ * are ignored, so test cases can be piped in unchanged. Throws `CommandError` naming the invalid
  * member.
  */
 export function toCelRequest(value: JsonValue, profile: Profile): CelRequest {
@@ -187,5 +188,5 @@ function mapOf<T>(read: Read<T>): Read<Readonly<Record<string, T>>> {
 }
 
 function invalid(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
+  return new CommandError(message)
 }

@@ -1,8 +1,8 @@
 import { Command } from 'commander'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { admissionData, scenarioText, type TextOptions } from './report.ts'
 import { type Played, play, type Scenario } from './scenario.ts'
 import { SCENARIOS } from './scenarios/all.ts'
@@ -55,7 +55,7 @@ function chosenScenarios(names: readonly string[] | undefined): readonly Scenari
   const unknown = names.filter((name) => !known.includes(name))
   if (unknown.length > 0) {
     const message = `no scenario ${unknown.join(', ')}; there are ${known.join(', ')}`
-    throw new AdmissionError('CONFIG_INVALID', message)
+    throw new CommandError(message)
   }
   return SCENARIOS.filter(({ name }) => names.includes(name))
 }

@@ -2,6 +2,7 @@ import { createSecureContext } from 'node:tls'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { clusterNamed, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { readText } from '#cli/files/read.ts'
@@ -11,7 +12,7 @@ import { policiesOf } from '#functions/deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
 import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { caFileOf, readCaBundle } from '../webhooks/ca.ts'
 import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
@@ -141,11 +142,11 @@ async function clientOf({
   } catch (cause) {
     // Node's error message could quote the key.
     const message = '--client-cert and --client-key are no PEM certificate and its key'
-    throw new AdmissionError('CONFIG_INVALID', message, { cause })
+    throw new CommandError(message, { cause })
   }
 }
 
-/** Reads a bearer token. Throws `CONFIG_INVALID` unless it is valid in an HTTP header. */
+/** Reads a bearer token. Throws `CommandError` unless it is valid in an HTTP header. */
 async function bearerOf(file: string): Promise<string> {
   const bearer = await textOf(file)
   if (/^[\x21-\x7e]+$/.test(bearer)) return bearer
@@ -157,7 +158,7 @@ async function textOf(file: string): Promise<string> {
 }
 
 function refusal(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
+  return new CommandError(message)
 }
 
 const HELP = `

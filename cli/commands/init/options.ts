@@ -1,8 +1,9 @@
+import { CommandError } from '#cli/common/errors.ts'
 import type { Format } from '#cli/common/io.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
 import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
 import { AWS_REGION, rejectionOf } from '#cli/config/schema/values.ts'
-import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 
 /** Where a project can be deployed. */
 export const TARGET_NAMES = ['aws', 'cloudflare', 'server'] as const
@@ -25,7 +26,7 @@ export function regionOf({ region, certificateArn = '' }: InitOptions): string {
   return region ?? CERTIFICATE_ARN.exec(certificateArn)?.[1] ?? DEFAULT_REGION
 }
 
-/** Throws `CONFIG_INVALID` listing every option that the config or the target could not take. */
+/** Throws `CommandError` listing every option that the config or the target could not take. */
 export function checkOptions(options: InitOptions): void {
   refuse('cannot be in a config', configErrors(options))
   refuse('cannot be used like this', [...targetErrors(options), ...certificateErrors(options)])
@@ -34,7 +35,7 @@ export function checkOptions(options: InitOptions): void {
 function refuse(why: string, errors: readonly Diagnostic[]): void {
   if (errors.length === 0) return
   const list = errors.map(({ path }) => path).join(', ')
-  throw new AdmissionError('CONFIG_INVALID', `${why}: ${list}`, { errors })
+  throw new CommandError(`${why}: ${list}`, { errors })
 }
 
 function configErrors({ cluster, endpoint, region }: InitOptions): Diagnostic[] {

@@ -1,8 +1,8 @@
 import { appendFile, lstat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { CommandError } from '#cli/common/errors.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isThere, makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { CONFIG_FILE, IGNORE_FILE } from './files.ts'
 
 /** A file of a new project, named relative to it. */
@@ -17,7 +17,7 @@ export const SECRET_MODE = 0o600
 
 /**
  * Writes all of the files or none, and appends `moreIgnored` to the .gitignore that is there.
- * Throws `CONFIG_INVALID` with every file that is there already.
+ * Throws `CommandError` with every file that is there already.
  */
 export async function writeNew(
   folder: string,
@@ -28,7 +28,7 @@ export async function writeNew(
   const ignores = path.join(folder, IGNORE_FILE)
   if (moreIgnored !== undefined && !(await lstat(ignores)).isFile()) {
     const message = `${ignores} is no regular file, so git would not keep the project's secrets out; nothing was written`
-    throw new AdmissionError('CONFIG_INVALID', message)
+    throw new CommandError(message)
   }
   const begun: string[] = []
   try {
@@ -44,7 +44,7 @@ export async function writeNew(
   } catch (thrown) {
     await removeAll(begun)
     const message = `cannot write to ${folder}: ${fileReason(thrown)}`
-    throw new AdmissionError('CONFIG_INVALID', message, { cause: thrown })
+    throw new CommandError(message, { cause: thrown })
   }
 }
 
@@ -53,7 +53,7 @@ async function assertFree(folder: string, files: readonly NewFile[]): Promise<vo
   for (const { name } of files) if (await isThere(path.join(folder, name))) there.push(name)
   if (there.length === 0) return
   const errors = there.map((name) => ({ path: path.join(folder, name), message: 'is there' }))
-  throw new AdmissionError('CONFIG_INVALID', refusalOf(folder, there), { errors })
+  throw new CommandError(refusalOf(folder, there), { errors })
 }
 
 function refusalOf(folder: string, there: readonly string[]): string {

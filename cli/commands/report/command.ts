@@ -1,12 +1,11 @@
 import { stat } from 'node:fs/promises'
 import { Command, Option } from 'commander'
-import { badInput } from '#cli/common/errors.ts'
+import { badInput, CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { parseDuration } from '#functions/middleware/deadline.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { Coverage } from './coverage.ts'
 import { csvLines } from './csv.ts'
 import { reportDocuments } from './documents.ts'
@@ -142,7 +141,7 @@ async function refuseLogAsPage(file: string): Promise<void> {
   const there = await stat(file).catch(() => undefined)
   if (!there?.isFile() || there.size === 0) return
   const message = `--html ${file} would replace that file: name the page to write, such as report.html`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new CommandError(message)
 }
 
 /** Warnings about gaps in the report and about mixed clusters, one per line. */
@@ -176,7 +175,7 @@ function sinceOf(text: string, now: number): number {
   const time = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN
   if (!Number.isNaN(time)) return time
   const message = `--since ${JSON.stringify(text)}: expected a time such as 24h, 7d or 2026-11-30T00:00:00Z`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new CommandError(message)
 }
 
 const HELP = `

@@ -58,7 +58,9 @@ export async function followTls(
       }
       told = undefined
     } catch (thrown) {
-      const { code, message } = toAdmissionError(thrown, 'reading the TLS files')
+      const { code: found, message } = toAdmissionError(thrown, 'reading the TLS files')
+      // The code in the log line is a stable format, and the TLS files are the server's config.
+      const code = found === 'COMMAND_FAILED' ? 'CONFIG_INVALID' : found
       if (message !== told) {
         log({ level: 'error', event: 'tls', outcome: 'refused', error: { code, message } })
       }

@@ -27,7 +27,7 @@ export interface Claim {
   payload(image: { name: string; digest: string }): Buffer
 }
 
-/** The claim of `countersign sign`. Throws `CONFIG_INVALID` for a bad annotation. */
+/** The claim of `countersign sign`. Throws `CommandError` for a bad annotation. */
 export function signatureClaim(
   options: SigningOptions & { annotation?: string[]; force?: true },
 ): Claim {
@@ -45,7 +45,7 @@ export function signatureClaim(
   }
 }
 
-/** The claim of `countersign attest`. Throws `CONFIG_INVALID` for a bad type or predicate. */
+/** The claim of `countersign attest`. Throws `CommandError` for a bad type or predicate. */
 export async function attestationClaim(
   io: Io,
   options: SigningOptions & { type: string; predicate: string },

@@ -47,7 +47,7 @@ export class Images {
   /** A new session, so that each image has a budget of its own. */
   readonly session: () => RegistrySession
 
-  /** Throws `IMAGE_REFERENCE_INVALID` or `CONFIG_INVALID`. Calls no registry. */
+  /** Throws `IMAGE_REFERENCE_INVALID` or `CommandError`. Calls no registry. */
   constructor(io: Io, named: readonly string[], options: SigningOptions, logins: CredentialsPort) {
     this.#references = named.map(imageNamed)
     this.#store = storeOf(options.signatureRepository ?? (io.env.COSIGN_REPOSITORY || undefined))

@@ -26,7 +26,7 @@ const CURVE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
 /**
  * The key that `--key` names. One from a file hashes with SHA-256, which is what `cosign verify` and
  * Rekor v1 try whatever the curve; Rekor v2 wants the hash of the curve, and KMS always takes that.
- * Throws `KEY_INVALID`, `CONFIG_INVALID`, or as KMS calls do.
+ * Throws `KEY_INVALID`, `CommandError`, or as KMS calls do.
  */
 export async function openKey(
   io: Io,

@@ -6,7 +6,7 @@ import type { SigningOptions } from './options.ts'
 /**
  * The registries that the config lists as having no TLS. Signing needs nothing else from a config,
  * so an invalid one that the user did not name is skipped with a note, and TLS stays on.
- * Throws `CONFIG_INVALID` for one that was named.
+ * Throws `CommandError` for one that was named.
  */
 export async function readPlainHttpHosts(
   { config, isNearestConfig }: SigningOptions,

@@ -21,7 +21,7 @@ export async function readSecret(io: Io, option: string, file: string): Promise<
   }
 }
 
-/** Throws `CONFIG_INVALID` for a secret on the command line, where other users and logs see it. */
+/** Throws `CommandError` for a secret on the command line, where other users and logs see it. */
 export function refuseSecretArguments({ password, identityToken, key }: SigningOptions): void {
   const instead = [
     password !== undefined && 'set COSIGN_PASSWORD or give --password-file',

@@ -38,7 +38,7 @@ export interface PushedSignature extends Attached {
 
 /**
  * A function that signs one manifest and pushes the signature. With a trusted root, one that does
- * not verify is not pushed. Throws `CONFIG_INVALID` if key, layout and log do not go together.
+ * not verify is not pushed. Throws `CommandError` if key, layout and log do not go together.
  */
 export async function createSigning(
   io: Io,

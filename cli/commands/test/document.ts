@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
+import { CommandError } from '#cli/common/errors.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import { countErrors } from '#cli/files/errors.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { filesBelow } from '#cli/files/walk.ts'
-import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+import type { AdmissionError, Diagnostic } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import {
   type FileError,
@@ -150,19 +151,19 @@ export interface TestDocument extends ObjectOf<typeof testFields> {
 }
 
 /**
- * Finds test files recursively; a path to a file is used as is. Throws `CONFIG_INVALID` if there
+ * Finds test files recursively; a path to a file is used as is. Throws `CommandError` if there
  * are none.
  */
 export async function findTests(where: readonly string[], name: string): Promise<string[]> {
   const found = (await Promise.all(where.map((each) => testsIn(each, name)))).flat()
   if (found.length > 0) return [...new Set(found)].sort()
-  throw new AdmissionError('CONFIG_INVALID', `no ${name} in ${where.join(', ')}`)
+  throw new CommandError(`no ${name} in ${where.join(', ')}`)
 }
 
 async function testsIn(where: string, name: string): Promise<string[]> {
   const found = await stat(where).catch(() => undefined)
   if (found === undefined) {
-    throw new AdmissionError('CONFIG_INVALID', `cannot read ${where}: no such file or folder`)
+    throw new CommandError(`cannot read ${where}: no such file or folder`)
   }
   if (found.isFile()) return [where]
   const files = await filesBelow(where, {
@@ -175,7 +176,7 @@ async function testsIn(where: string, name: string): Promise<string[]> {
 }
 
 /**
- * Reads a test file and the optional countersign-test.yaml next to it. Throws `CONFIG_INVALID` with
+ * Reads a test file and the optional countersign-test.yaml next to it. Throws `CommandError` with
  * `file:line:column` of every error.
  */
 export async function readTest(file: string): Promise<TestDocument> {
@@ -200,7 +201,7 @@ function timeOf(written: string, file: string): number {
   const at = Date.parse(written)
   if (!Number.isNaN(at)) return at
   const errors = [{ path: file, message: `now: ${JSON.stringify(written)} is no time` }]
-  throw new AdmissionError('CONFIG_INVALID', `${file}: 1 fault`, { errors })
+  throw new CommandError(`${file}: 1 fault`, { errors })
 }
 
 /** Reads a single-document file and validates it against a shape. */
@@ -217,7 +218,7 @@ export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
     toDiagnostic({ code: 'POLICY_INVALID', file, ...place, path: '', message })
   if (syntax.length > 0) throw refusal(syntax.map(placed))
   if (document === undefined || more.length > 0) {
-    throw new AdmissionError('CONFIG_INVALID', `${file} has to hold one document`)
+    throw new CommandError(`${file} has to hold one document`)
   }
   const errors = new Diagnostics()
   const value = shape(document.value, [], errors)
@@ -238,5 +239,5 @@ function located(file: string, document: SourceDocument, { found }: Diagnostics)
 }
 
 function invalid(file: string, errors: readonly Diagnostic[]): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', `${file}: ${countErrors(errors)}`, { errors })
+  return new CommandError(`${file}: ${countErrors(errors)}`, { errors })
 }

@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { CommandError } from '#cli/common/errors.ts'
 import { readPolicyFiles } from '#cli/config/policy-files.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
@@ -111,7 +112,7 @@ async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
         isJsonObject(value) && getOwn(value, 'kind') === 'List' ? getOwn(value, 'items') : undefined
       return (Array.isArray(items) ? items : [value]).map((each) => {
         if (isJsonObject(each)) return each
-        throw new AdmissionError('CONFIG_INVALID', `${file} holds something that is no object`)
+        throw new CommandError(`${file} holds something that is no object`)
       })
     }),
   )
@@ -121,7 +122,7 @@ async function readPayload(file: string): Promise<{ name: string; value: JsonObj
   const { text: content } = await readText(file, 'CONFIG_INVALID')
   const [value, ...more] = documentsOf(file, content)
   if (isJsonObject(value) && more.length === 0) return { name: path.basename(file), value }
-  throw new AdmissionError('CONFIG_INVALID', `${file} has to hold one JSON object`)
+  throw new CommandError(`${file} has to hold one JSON object`)
 }
 
 function documentsOf(file: string, content: string): JsonValue[] {
@@ -130,7 +131,7 @@ function documentsOf(file: string, content: string): JsonValue[] {
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const errors = thrown.errors.map((error) => ({ ...error, path: `${file}:${error.path}` }))
-    throw new AdmissionError('CONFIG_INVALID', `${file}: ${thrown.message}`, { errors })
+    throw new CommandError(`${file}: ${thrown.message}`, { errors })
   }
 }
 
@@ -154,5 +155,5 @@ function namespacesOf({
 function asObject(value: unknown): JsonObject {
   // Read from YAML or made above, so it is JSON.
   if (isJsonObject(value as JsonValue)) return value as JsonObject
-  throw new AdmissionError('CONFIG_INVALID', 'an object of the cluster is none')
+  throw new CommandError('an object of the cluster is none')
 }

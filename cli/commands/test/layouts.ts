@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { CommandError } from '#cli/common/errors.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
@@ -58,11 +59,11 @@ export function layoutOf(folder: string, url: URL): string | undefined {
   return existsSync(path.join(root, 'index.json')) ? root : undefined
 }
 
-/** The path of a repository's layout. Throws `CONFIG_INVALID` if it would escape the folder. */
+/** The path of a repository's layout. Throws `CommandError` if it would escape the folder. */
 export function layoutRoot(folder: string, host: string, repository: string): string {
   const root = path.resolve(folder, host === HUB_API ? HUB : host.replace(':', '_'), repository)
   if (root.startsWith(path.resolve(folder) + path.sep)) return root
-  throw new AdmissionError('CONFIG_INVALID', `${repository} is no name of a repository`)
+  throw new CommandError(`${repository} is no name of a repository`)
 }
 
 /** Serves registry requests from one OCI image layout. */
@@ -147,10 +148,7 @@ class Layout {
 async function readLayout(root: string): Promise<Layout> {
   const index = parsed(await readFile(path.join(root, 'index.json')))
   if (Array.isArray(index?.manifests)) return new Layout(root, index.manifests)
-  throw new AdmissionError(
-    'CONFIG_INVALID',
-    `${path.join(root, 'index.json')} is no index of an OCI layout`,
-  )
+  throw new CommandError(`${path.join(root, 'index.json')} is no index of an OCI layout`)
 }
 
 /**

@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { checkConfig } from '#cli/config/files.ts'
@@ -158,13 +159,13 @@ async function rootOf({ mirror, file, root }: Target): Promise<Uint8Array> {
     const bytes = await readBytesIfThere(root)
     if (bytes !== undefined && stateOf(bytes, 'root') !== undefined) return bytes
     const found = bytes === undefined ? 'there is no such file' : 'it is no TUF root'
-    throw new AdmissionError('CONFIG_INVALID', `root ${root}: ${found}`)
+    throw new CommandError(`root ${root}: ${found}`)
   }
   if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
   const kept = await readBytesIfThere(path.join(metadataFolder(file), 'root.json'))
   if (kept !== undefined) return kept
   const message = `${mirror}: its first refresh needs --root, its TUF root from a source you trust`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new CommandError(message)
 }
 
 async function offline(target: Target, options: TrustOptions, now: number): Promise<TrustReport> {
@@ -190,7 +191,7 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
   }
 }
 
-/** Reports on the local file without network access. Throws `CONFIG_INVALID` if it is invalid. */
+/** Reports on the local file without network access. Throws `CommandError` if it is invalid. */
 async function onDisk({ mirror, file }: Target, now: number): Promise<TrustReport> {
   const bytes = await readBytesIfThere(file)
   const metadata = await readState(metadataFolder(file))
@@ -209,7 +210,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
     await loadTrustedRoot(new Uint8Array(bytes))
   } catch (cause) {
     const message = `${file}: ${toAdmissionError(cause, 'reading it').message}`
-    throw new AdmissionError('CONFIG_INVALID', message, { cause })
+    throw new CommandError(message, { cause })
   }
   return {
     mirror,

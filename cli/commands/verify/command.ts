@@ -1,10 +1,10 @@
 import type { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder, type TellNote } from '#cli/config/policy-files.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
@@ -103,7 +103,7 @@ async function chosenDemands(
   if (where === undefined || attestor !== undefined) {
     const reason =
       'give either --policy or a signer: --key, --certificate-identity or --certificate'
-    throw new AdmissionError('CONFIG_INVALID', reason)
+    throw new CommandError(reason)
   }
   const settings = {
     ...loading,

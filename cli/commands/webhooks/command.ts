@@ -1,8 +1,9 @@
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output.ts'
-import { AdmissionError, unreachable } from '#shared/errors.ts'
+import { unreachable } from '#shared/errors.ts'
 import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
 import { filesOf, type OutputFile, yamlOf } from './files.ts'
 import type { SetupOptions } from './options.ts'
@@ -85,17 +86,13 @@ export function webhooksCommand(cli: Cli): Command {
 async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
   const { out, check, serverFolder } = options
   if (out?.trim() === '') {
-    throw new AdmissionError('CONFIG_INVALID', '--out: expected the name of a folder')
+    throw new CommandError('--out: expected the name of a folder')
   }
   if (check && out === undefined) {
-    throw new AdmissionError(
-      'CONFIG_INVALID',
-      '--check compares with the files of --out: name the folder',
-    )
+    throw new CommandError('--check compares with the files of --out: name the folder')
   }
   if (!/^\/[^\s\p{C}]*[^\s\p{C}/]$/u.test(serverFolder)) {
-    throw new AdmissionError(
-      'CONFIG_INVALID',
+    throw new CommandError(
       `--server-folder ${serverFolder}: expected an absolute path, as API servers do`,
     )
   }

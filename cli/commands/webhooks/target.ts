@@ -1,10 +1,11 @@
+import { CommandError } from '#cli/common/errors.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 import type { WebhookTarget } from '#shared/webhook/types.ts'
 
 /**
  * The webhooks' target: the endpoint's URLs, or an in-cluster Service that forwards to them.
- * `below` is the path with cluster and token. Throws `CONFIG_INVALID` if `service` is malformed or
+ * `below` is the path with cluster and token. Throws `CommandError` if `service` is malformed or
  * the functions are on different hosts.
  */
 export function targetOf(
@@ -36,5 +37,5 @@ export function targetOf(
 }
 
 function refusal(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
+  return new CommandError(message)
 }

@@ -1,11 +1,12 @@
+import { CommandError } from '#cli/common/errors.ts'
 import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/compile/profiles.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 
 /** First version with manifest-based admission, and the first that has it without a feature gate. */
 const STATIC_MINOR = 36
 const STATIC_DEFAULT_MINOR = 37
 
-/** Parses the Kubernetes minor version, capped at the newest known. Throws `CONFIG_INVALID`. */
+/** Parses the Kubernetes minor version, capped at the newest known. Throws `CommandError`. */
 export function minorOf(version: string | undefined): number | undefined {
   if (version === undefined) return undefined
   const minor = writtenMinor(version)
@@ -31,7 +32,7 @@ export function versionNotes(version = ''): string[] {
 }
 
 /**
- * Notes on manifest-based admission in this version. Throws `CONFIG_INVALID` if the API server
+ * Notes on manifest-based admission in this version. Throws `CommandError` if the API server
  * could not load the files.
  */
 export function staticNotes(
@@ -59,5 +60,5 @@ export function staticNotes(
 }
 
 function refusal(message: string): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', message)
+  return new CommandError(message)
 }

@@ -9,7 +9,7 @@ const PUBLIC_HOST = /(^|\.)(sigstore|sigstage)\.dev\.?$/
 
 /**
  * Says what is about to become public, and returns whether the user agrees. It goes by the hosts, so
- * a signing config or URL that names a public service is asked about too. Throws `CONFIG_INVALID`
+ * a signing config or URL that names a public service is asked about too. Throws `CommandError`
  * if there is neither `--yes` nor a terminal.
  */
 export async function agreesToPublish(

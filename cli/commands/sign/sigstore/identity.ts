@@ -13,7 +13,7 @@ export type IdentitySource = () => Promise<string>
 
 /**
  * The first there is of: a file, `SIGSTORE_ID_TOKEN`, GitHub Actions, and a browser if someone sits
- * at the terminal. Throws `CONFIG_INVALID` if there is none, before any service is called.
+ * at the terminal. Throws `CommandError` if there is none, before any service is called.
  */
 export function tokenSourceOf(
   io: Io,

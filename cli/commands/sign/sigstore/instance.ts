@@ -20,7 +20,7 @@ const SIGNING_CONFIG = 'signing_config.v0.2.json'
 
 /**
  * The instance that the options name. A key alone gets none, and URLs are never filled up with
- * public services. Throws `CONFIG_INVALID` if its services cannot make a signature that verifies.
+ * public services. Throws `CommandError` if its services cannot make a signature that verifies.
  */
 export async function instanceOf(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
   if (options.rekorVersion !== undefined && options.rekorUrl === undefined) {

@@ -19,7 +19,7 @@ const KEY_DETAILS: Readonly<Record<string, string>> = {
   'RSA 4096 sha256': 'PKIX_RSA_PKCS1V15_4096_SHA256',
 }
 
-/** Records signatures of this key in the log. Throws `CONFIG_INVALID` if the log cannot take them. */
+/** Records signatures of this key in the log. Throws `CommandError` if the log cannot take them. */
 export function logWitness(
   { url, version }: RekorService,
   key: SigningKey,

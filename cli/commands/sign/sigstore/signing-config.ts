@@ -25,7 +25,7 @@ const MEDIA_TYPE = 'application/vnd.dev.sigstore.signingconfig.v0.2+json'
 /**
  * The services that a signing config prescribes now, by the rules of `SigningConfig` in
  * https://github.com/sigstore/protobuf-specs: valid today, of the highest API version, the newest of
- * each operator, as many as its selector asks for. Throws `CONFIG_INVALID`.
+ * each operator, as many as its selector asks for. Throws `CommandError`.
  *
  * @param logVersions the Rekor APIs that will do, best first; none to leave the logs out
  */

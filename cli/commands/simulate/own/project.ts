@@ -1,5 +1,5 @@
 import { clusterNamed, loadDeployment } from '#cli/common/deployment.ts'
-import { badInput } from '#cli/common/errors.ts'
+import { badInput, CommandError } from '#cli/common/errors.ts'
 import { hashOf, isGeneratedToken } from '#cli/common/token.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFiles, type TellNote } from '#cli/config/policy-files.ts'
@@ -10,7 +10,6 @@ import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
 import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
 import { defaultWebhooks } from '../../webhooks/setup.ts'
 import { targetOf } from '../../webhooks/target.ts'
@@ -34,7 +33,7 @@ export interface SimulatedProject {
   configurations: InputObject[]
 }
 
-/** Undefined without a config, bundles or image policies. Throws `CONFIG_INVALID` and `POLICY_INVALID`. */
+/** Undefined without a config, bundles or image policies. Throws `CommandError` and `POLICY_INVALID`. */
 export async function readProject(
   objects: readonly InputObject[],
   session: SimulateSession,
@@ -133,11 +132,7 @@ async function generated(
     ...(minor && { minor }),
   })
   if (errors.length > 0) {
-    throw new AdmissionError(
-      'CONFIG_INVALID',
-      'the API server would refuse the generated webhooks',
-      { errors },
-    )
+    throw new CommandError('the API server would refuse the generated webhooks', { errors })
   }
   return [mutating, validating].map((configuration) => ({
     object: objectAt(parseJson(JSON.stringify(configuration))),
