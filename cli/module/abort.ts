@@ -14,14 +14,14 @@ export async function abortable<Result>(
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason)
     signal.addEventListener('abort', abort, { once: true })
-    work(checkpointOf(signal))
+    work(getCheckpoint(signal))
       .finally(() => signal.removeEventListener('abort', abort))
       .then(resolve, reject)
   })
 }
 
 /** Awaiting promises alone would never let the timer or the click run that aborts the signal. */
-function checkpointOf(signal: AbortSignal): () => Promise<void> {
+function getCheckpoint(signal: AbortSignal): () => Promise<void> {
   let pauseAt = 0
   return async () => {
     if (performance.now() >= pauseAt) {

@@ -9,7 +9,7 @@ import type { InputObject } from '#shared/apiserver/source.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { isPlainObject, record, refuse } from './arguments.ts'
-import { jsonValue, plainJson } from './json.ts'
+import { toJsonValue, toPlainJson } from './json.ts'
 
 export const unanswered: WebhookClient = async () => ({
   by: 'nobody',
@@ -18,7 +18,7 @@ export const unanswered: WebhookClient = async () => ({
 })
 
 /** The option `answers`, by webhook name. */
-export function webhookClients(value: unknown, name: string): Map<string, WebhookClient> {
+export function createWebhookClients(value: unknown, name: string): Map<string, WebhookClient> {
   const given = Object.entries(record(value, name))
   return new Map(
     given.map(([hook, answer]) => [hook, createWebhookClient(answer, `${name}["${hook}"]`)]),
@@ -26,12 +26,12 @@ export function webhookClients(value: unknown, name: string): Map<string, Webhoo
 }
 
 function createWebhookClient(answer: unknown, name: string): WebhookClient {
-  if (typeof answer !== 'function') return createScriptedClient({ '*': scriptOf(answer, name) })
+  if (typeof answer !== 'function') return createScriptedClient({ '*': getScript(answer, name) })
   // What the function throws ends the simulation. As a failed call, `Ignore` would forgive a bug.
   return async (call) => {
     if (call.review === undefined)
       return { by: 'nobody', type: 'unknown', reason: 'a redirect led to a GET without a review' }
-    const returned = returnedAnswer(await answer(plainJson(call.review)), `the result of ${name}`)
+    const returned = returnedAnswer(await answer(toPlainJson(call.review)), `the result of ${name}`)
     return { ...scriptedReply(returned, call), by: 'function' }
   }
 }
@@ -39,17 +39,17 @@ function createWebhookClient(answer: unknown, name: string): WebhookClient {
 function returnedAnswer(value: unknown, name: string): ScriptedAnswer {
   // A whole review is sent as it is, so that the chain checks it as an API server would.
   if (isPlainObject(value) && ('response' in value || 'kind' in value))
-    return { http: { body: jsonValue(value, name) } }
-  const [answer] = isPlainObject(value) || typeof value === 'string' ? scriptOf(value, name) : []
+    return { http: { body: toJsonValue(value, name) } }
+  const [answer] = isPlainObject(value) || typeof value === 'string' ? getScript(value, name) : []
   return answer ?? refuse(name, 'an answer or an AdmissionReview', value)
 }
 
-function scriptOf(value: unknown, name: string): ScriptedAnswer[] {
+function getScript(value: unknown, name: string): ScriptedAnswer[] {
   // Dropped like other undefined members, it would leave an answer that allows.
   for (const each of [value].flat())
     if (isPlainObject(each) && 'allowed' in each && each.allowed === undefined)
       refuse(`${name}.allowed`, 'true or false', undefined)
-  const { scripts, errors } = readAnswers(name, stringifyJson({ script: jsonValue(value, name) }))
+  const { scripts, errors } = readAnswers(name, stringifyJson({ script: toJsonValue(value, name) }))
   if (errors[0] !== undefined) throw new TypeError(`${name}: ${errors[0].message}`)
   return scripts.script ?? []
 }

@@ -25,25 +25,25 @@ export function readOptions<Readers extends OptionReaders<Readers>>(
 }
 
 export function refuse(name: string, expected: string, value: unknown): never {
-  throw new TypeError(`${name}: expected ${expected}, got ${described(value)}`)
+  throw new TypeError(`${name}: expected ${expected}, got ${describeValue(value)}`)
 }
 
 /** A longer string may be a manifest in the wrong place, with a Secret in it. */
 const MAX_QUOTED_CHARS = 30
 
-function described(value: unknown): string {
-  if (typeof value !== 'string') return Object(value) === value ? tagOf(value) : String(value)
+function describeValue(value: unknown): string {
+  if (typeof value !== 'string') return Object(value) === value ? getTag(value) : String(value)
   return value.length > MAX_QUOTED_CHARS ? 'a long string' : JSON.stringify(value)
 }
 
 /** `Object`, `Array`, `Promise` and so on. Unlike `instanceof`, it works across frames and sandboxes. */
-function tagOf(value: unknown): string {
+function getTag(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
 /** False for a Map, a Date or a Promise, which a caller can pass but no parser returns. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
-  return tagOf(value) === 'Object'
+  return getTag(value) === 'Object'
 }
 
 export const record: ArgumentReader<Record<string, unknown>> = (value, name) =>
@@ -74,4 +74,4 @@ export const minorVersion: ArgumentReader<number> = (value, name) => {
 
 export const abortSignal: ArgumentReader<AbortSignal> = (value, name) =>
   // The tag vouches for the type.
-  tagOf(value) === 'AbortSignal' ? (value as AbortSignal) : refuse(name, 'an AbortSignal', value)
+  getTag(value) === 'AbortSignal' ? (value as AbortSignal) : refuse(name, 'an AbortSignal', value)

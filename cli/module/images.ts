@@ -10,7 +10,7 @@ const OFFLINE =
   'an image policy needs a registry or a cluster; countersign simulate runs it in full'
 
 /** Countersign's webhooks for the image policies of some files. Other calls go to `otherwise`. */
-export async function imageWebhooks(
+export async function createImageWebhooks(
   files: readonly (ScanFile & { objects: InputObject[] })[],
   settings: Pick<SimulationInput, 'minor' | 'namespace'>,
   otherwise: WebhookClient,

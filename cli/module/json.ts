@@ -4,7 +4,7 @@ import { MAX_JSON_DEPTH } from '#shared/limits/inputs.ts'
 import { isPlainObject, refuse } from './arguments.ts'
 
 /** A copy of a caller's value. Refuses what `JSON.stringify` would silently empty, such as a Map. */
-export function jsonValue(given: unknown, name: string): JsonValue {
+export function toJsonValue(given: unknown, name: string): JsonValue {
   const copy = (value: unknown, path: string, depth: number): JsonValue => {
     if (depth > MAX_JSON_DEPTH) throw new TypeError(`${name}: circular, or nested too deeply`)
     if (isScalar(value)) return value
@@ -29,7 +29,7 @@ function hasToJson(value: unknown): value is { toJSON(): unknown } {
 }
 
 /** A copy of our data as `JSON.parse` would give it, which callers are free to change. */
-export function plainJson<Data>(data: Data): Data {
+export function toPlainJson<Data>(data: Data): Data {
   const plain = mapScalars(data, (each) => {
     if (each instanceof JsonDouble) return each.value
     return typeof each === 'bigint' ? Number(each) : each

@@ -1,4 +1,4 @@
-import { simulationData } from '#shared/apiserver/display/data.ts'
+import { toSimulationData } from '#shared/apiserver/display/data.ts'
 import {
   isImagePolicy,
   readObjects,
@@ -11,7 +11,7 @@ import type { Simulation } from '#shared/apiserver/types.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { checkWebhookNames, unanswered } from './answers.ts'
-import { plainJson } from './json.ts'
+import { toPlainJson } from './json.ts'
 import type { SimulationReport } from './types.ts'
 
 type Role = 'manifests' | 'cluster' | 'old'
@@ -29,13 +29,13 @@ export async function play(
 ): Promise<SimulationReport> {
   const { answers, settings } = given
   const { input, imageFiles, errors } = readInputs(given)
-  if (errors.length > 0) return reportOf([], errors)
+  if (errors.length > 0) return buildReport([], errors)
 
   const others = answers.get('*') ?? unanswered
   const images =
     imageFiles[0] &&
-    (await (await import('./images.ts')).imageWebhooks(imageFiles, settings, others))
-  if (images?.errors.length) return reportOf([], images.errors)
+    (await (await import('./images.ts')).createImageWebhooks(imageFiles, settings, others))
+  if (images?.errors.length) return buildReport([], images.errors)
   const cluster = [...input.cluster, ...(images?.configurations ?? [])]
   checkWebhookNames(answers.keys(), [...cluster, ...input.old, ...input.manifests])
 
@@ -50,7 +50,7 @@ export async function play(
   }
   const ports = { answer, startedAt: Date.now(), random: Math.random }
   const played = await simulate({ ...settings, ...input, cluster, onRequest }, ports)
-  return reportOf(played.simulations, played.errors, images?.notes())
+  return buildReport(played.simulations, played.errors, images?.notes())
 }
 
 function readInputs(given: SimulateArguments) {
@@ -76,12 +76,12 @@ function served(files: readonly { objects: InputObject[] }[]): InputObject[] {
   return files.flatMap(({ objects }) => objects).filter((each) => !isImagePolicy(each))
 }
 
-function reportOf(
+function buildReport(
   simulations: readonly Simulation[],
   errors: readonly InputError[],
   notes: readonly string[] = [],
 ): SimulationReport {
-  const data = simulationData(simulations, notes)
+  const data = toSimulationData(simulations, notes)
   const verdict = errors.length > 0 && data.verdict === 'admitted' ? 'undecided' : data.verdict
-  return plainJson({ ...data, verdict, faults: errors })
+  return toPlainJson({ ...data, verdict, faults: errors })
 }

@@ -2,10 +2,10 @@ import type { ScanReport } from '#shared/scan/report.ts'
 import { REPORT_FORMATS, renderReport } from '#shared/scan/reports/formats.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { flag, type OptionReaders, oneOf, readOptions, refuse } from './arguments.ts'
-import { inputFiles } from './inputs.ts'
+import { toInputFiles } from './inputs.ts'
 import type { RenderFormat, RenderOptions } from './types.ts'
 
-const READERS = { manifests: inputFiles, color: flag } satisfies OptionReaders<RenderOptions>
+const READERS = { manifests: toInputFiles, color: flag } satisfies OptionReaders<RenderOptions>
 const readFormat = oneOf<RenderFormat>([...REPORT_FORMATS, 'baseline'])
 
 /** The report of a scan in a format of `countersign scan -o`, or as a baseline file. */
@@ -18,8 +18,8 @@ export async function render(
   const chosen = readFormat(format, 'format')
   const { manifests: files = [], color: hasColor = false } = readOptions(options, READERS)
   if (chosen === 'baseline') {
-    const { baselineText } = await import('#shared/scan/waivers/baseline.ts')
-    return baselineText(report)
+    const { formatBaseline } = await import('#shared/scan/suppressions/baseline.ts')
+    return formatBaseline(report)
   }
   const settings = { files, hasColor, version: manifest.version, now: Date.now() }
   return [...(await renderReport(chosen, report, settings))].join('')

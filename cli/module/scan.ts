@@ -12,14 +12,14 @@ import {
   text,
   texts,
 } from './arguments.ts'
-import { COMMON_READERS, emptyTexts, inputFiles } from './inputs.ts'
-import { plainJson } from './json.ts'
+import { COMMON_READERS, findEmptyTexts, toInputFiles } from './inputs.ts'
+import { toPlainJson } from './json.ts'
 import type { FixResult, ManifestInput, ModuleScanOptions } from './types.ts'
 
 const READERS = {
   ...COMMON_READERS,
-  policies: inputFiles,
-  library: inputFiles,
+  policies: toInputFiles,
+  library: toInputFiles,
   only: texts,
   skip: texts,
   skipKind: texts,
@@ -40,7 +40,7 @@ export async function scan(
   const checked = readOptions(options, READERS)
   const input = scanInput(manifests, checked, options)
   return abortable(checked.signal, async (progress) =>
-    plainJson(await scanFiles(input, { now: Date.now(), progress })),
+    toPlainJson(await scanFiles(input, { now: Date.now(), progress })),
   )
 }
 
@@ -61,7 +61,7 @@ export async function fix(
     )
     const changed = new Map(changes.map(({ name, after, fixed }) => [name, { text: after, fixed }]))
     const files = input.files.map((file) => ({ ...file, fixed: 0, ...changed.get(file.name) }))
-    return plainJson({ files, left, report: after })
+    return toPlainJson({ files, left, report: after })
   })
 }
 
@@ -74,7 +74,7 @@ function scanInput(
   if (group?.length && !user) throw new TypeError('group needs user')
   if (old?.length && operation === 'CREATE') throw new TypeError('a CREATE has no old object')
   return {
-    files: inputFiles(manifests, 'manifests'),
+    files: toInputFiles(manifests, 'manifests'),
     policies,
     only,
     skip,
@@ -92,7 +92,7 @@ function scanInput(
     hasControllers: options.controllers,
     isStrict: options.strict,
     failsOnWarnings: options.failOnWarn,
-    errors: emptyTexts({
+    errors: findEmptyTexts({
       manifests,
       policies: given.policies,
       library: given.library,

@@ -1,7 +1,7 @@
 import { objectAt } from '#shared/apiserver/fields.ts'
 import { contradictionIn, settingsFrom } from '#shared/apiserver/input/flags.ts'
 import { abortable } from './abort.ts'
-import { webhookClients } from './answers.ts'
+import { createWebhookClients } from './answers.ts'
 import {
   type CheckedOptions,
   flag,
@@ -11,20 +11,20 @@ import {
   record,
   text,
 } from './arguments.ts'
-import { COMMON_READERS, emptyTexts, inputFiles } from './inputs.ts'
-import { jsonValue } from './json.ts'
+import { COMMON_READERS, findEmptyTexts, toInputFiles } from './inputs.ts'
+import { toJsonValue } from './json.ts'
 import { play, type SimulateArguments } from './play.ts'
 import type { ManifestInput, ModuleSimulateOptions, SimulationReport } from './types.ts'
 
 const READERS = {
   ...COMMON_READERS,
-  with: inputFiles,
-  answers: webhookClients,
+  with: toInputFiles,
+  answers: createWebhookClients,
   operation: oneOf(['CREATE', 'UPDATE', 'DELETE', 'CONNECT']),
   subresource: text,
-  patch: (value, name) => jsonValue(Array.isArray(value) ? value : record(value, name), name),
+  patch: (value, name) => toJsonValue(Array.isArray(value) ? value : record(value, name), name),
   patchType: oneOf(['strategic', 'merge', 'json', 'apply']),
-  body: (value, name) => objectAt(jsonValue(record(value, name), name)),
+  body: (value, name) => objectAt(toJsonValue(record(value, name), name)),
   dryRun: flag,
   validate: oneOf(['strict', 'warn', 'ignore']),
 } satisfies OptionReaders<ModuleSimulateOptions>
@@ -39,17 +39,17 @@ export async function simulate(
 ): Promise<SimulationReport> {
   const checked = readOptions(options, READERS)
   const given: SimulateArguments = {
-    manifests: inputFiles(manifests, 'manifests'),
+    manifests: toInputFiles(manifests, 'manifests'),
     cluster: checked.with ?? [],
     old: checked.old ?? [],
     answers: checked.answers ?? new Map(),
-    settings: settingsOf(checked),
-    errors: emptyTexts({ manifests, with: options.with, old: options.old }),
+    settings: getSettings(checked),
+    errors: findEmptyTexts({ manifests, with: options.with, old: options.old }),
   }
   return abortable(checked.signal, (checkpoint) => play(given, checkpoint))
 }
 
-function settingsOf(options: CheckedOptions<typeof READERS>): SimulateArguments['settings'] {
+function getSettings(options: CheckedOptions<typeof READERS>): SimulateArguments['settings'] {
   const contradiction = contradictionIn({ ...options, old: options.old?.[0] }, options.operation)
   if (contradiction !== undefined)
     throw new TypeError(contradiction.replace('--patch-type', 'patchType').replaceAll('--', ''))

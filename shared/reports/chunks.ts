@@ -5,7 +5,7 @@ import { jsonText } from './escape.ts'
 export const REPORT_CHUNK_CHARS = 32_768
 
 /** Ends each piece with a line break, and joins the pieces to chunks that are safe in a CI log. */
-export function* chunked(pieces: Iterable<string>, guard = withoutCommands): Generator<string> {
+export function* toChunks(pieces: Iterable<string>, guard = withoutCommands): Generator<string> {
   let chunk = ''
   for (const piece of pieces) {
     chunk += `${piece}\n`
@@ -22,7 +22,7 @@ export function* withLineEnds(lines: Iterable<string>): Generator<string> {
 }
 
 /** The inside of a JSON array, one item to a line. */
-export function* jsonItems(items: Iterable<unknown>, indent = ''): Generator<string> {
+export function* formatJsonItems(items: Iterable<unknown>, indent = ''): Generator<string> {
   let previous: string | undefined
   for (const item of items) {
     if (previous !== undefined) yield `${previous},`

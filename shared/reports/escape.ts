@@ -7,13 +7,13 @@ const NOT_ASCII = /[^ -~]/
 
 /** Text from the input as one line of bounded length, with control characters spelled out. */
 export function printable(text: string, maxChars = MAX_REPORTED_CHARS): string {
-  const short = shortened(text, maxChars)
+  const short = shorten(text, maxChars)
   if (!NOT_ASCII.test(short)) return short
-  return short.replaceAll(/[\t\r\n][\t\r\n ]*/g, ' ').replaceAll(UNPRINTABLE, spelled)
+  return short.replaceAll(/[\t\r\n][\t\r\n ]*/g, ' ').replaceAll(UNPRINTABLE, escapeCharacter)
 }
 
 /** Cuts out the middle: a message that quotes a long value says what is wrong at its end. */
-function shortened(text: string, maxChars: number): string {
+function shorten(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const half = Math.floor((maxChars - 1) / 2)
   const start = text.slice(0, half).replace(/\p{Cs}$/u, '')
@@ -23,9 +23,9 @@ function shortened(text: string, maxChars: number): string {
 /** JSON on one line that is safe to print, and reads back as the same value. */
 export function jsonText(value: unknown): string {
   const text = JSON.stringify(value)
-  return NOT_ASCII.test(text) ? text.replaceAll(UNPRINTABLE, spelled) : text
+  return NOT_ASCII.test(text) ? text.replaceAll(UNPRINTABLE, escapeCharacter) : text
 }
 
-function spelled(character: string): string {
+function escapeCharacter(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

@@ -122,13 +122,13 @@ export function policyEvents(
   }
   const wanted = applied.filter(({ status }) => wants(status))
   if (wanted.length === 0) return []
-  const common = commonOf(reviewed)
-  return wanted.map((policy) => eventOf(common, policy))
+  const common = getCommon(reviewed)
+  return wanted.map((policy) => getEvent(common, policy))
 }
 
-type Common = ReturnType<typeof commonOf>
+type Common = ReturnType<typeof getCommon>
 
-function commonOf(reviewed: Reviewed) {
+function getCommon(reviewed: Reviewed) {
   const { cluster, phase, request, decision, time, ms, deployment, trace, mode } = reviewed
   const { seal } = decision.record
   return {
@@ -138,7 +138,7 @@ function commonOf(reviewed: Reviewed) {
     phase,
     uid: request.uid,
     operation: phase === 'image-review' ? undefined : request.operation,
-    resource: phase === 'image-review' ? reviewOf(request) : resourceOf(request),
+    resource: phase === 'image-review' ? getReview(request) : getResource(request),
     dryRun: request.dryRun === true ? (true as const) : undefined,
     verdict: decision.allowed ? ('allow' as const) : ('deny' as const),
     seal: typeof seal === 'string' ? seal : undefined,
@@ -150,7 +150,7 @@ function commonOf(reviewed: Reviewed) {
 }
 
 function withoutPolicy(reviewed: Reviewed, message: string): PolicyEvent {
-  const common = commonOf(reviewed)
+  const common = getCommon(reviewed)
   return {
     ...common,
     id: `${common.uid}:${reviewed.phase}`,
@@ -163,7 +163,7 @@ function withoutPolicy(reviewed: Reviewed, message: string): PolicyEvent {
 }
 
 /** Written out member by member: a spread would cost more than all the rest. */
-function eventOf(common: Common, applied: AppliedPolicy): PolicyEvent {
+function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
   const { phase, mode } = common
   const { policy, autogen, status, message, images, exceptions } = applied
   const variant = autogen === undefined ? '' : `:${autogen}`
@@ -187,15 +187,15 @@ function eventOf(common: Common, applied: AppliedPolicy): PolicyEvent {
     rule: status === 'skip' ? 'exception' : policy.slice(policy.indexOf('/') + 1),
     policyHash: applied.policyHash.slice(0, 12),
     status,
-    action: actionOf(applied, phase, mode),
+    action: getAction(applied, phase, mode),
     message: message === 'success' ? undefined : cut(message),
     properties: boundedProperties(applied.auditAnnotations),
-    images: imagesOf(applied),
+    images: getImages(applied),
     imagesOmitted: omitted > 0 ? omitted : undefined,
     reasons: reasons?.slice(0, MAX_EVENT_REASONS).map(boundedReason),
     reasonsOmitted: reasonsOmitted > 0 ? reasonsOmitted : undefined,
     exceptions: exceptions.length > 0 ? exceptions.slice(0, MAX_RECORDED) : undefined,
-    checks: countsOf(applied),
+    checks: getCounts(applied),
     seal: common.seal,
     ms: common.ms,
     deployment: common.deployment,
@@ -204,7 +204,7 @@ function eventOf(common: Common, applied: AppliedPolicy): PolicyEvent {
   }
 }
 
-function actionOf(
+function getAction(
   { status, validationActions }: AppliedPolicy,
   phase: ReviewPhase,
   mode: 'audit' | undefined,
@@ -218,7 +218,7 @@ function actionOf(
   return phase === 'mutate' ? 'allow' : 'audit'
 }
 
-function imagesOf({ images, checks, reasons }: AppliedPolicy): EventImage[] {
+function getImages({ images, checks, reasons }: AppliedPolicy): EventImage[] {
   const found = new Map<string, EventImage>()
   // Where some are left out, those that failed must not be among them.
   const failed = images.length > MAX_RECORDED ? reasons.map(({ image }) => image) : []
@@ -238,20 +238,20 @@ function boundedReason({ image, attestor, attestation, reason }: AppliedReason):
   return { image: cut(image), attestor, attestation, reason: cut(reason) }
 }
 
-function countsOf({ checks }: AppliedPolicy): PolicyEvent['checks'] {
+function getCounts({ checks }: AppliedPolicy): PolicyEvent['checks'] {
   const counts = { sealed: 0, cached: 0, live: 0 }
   for (const { from } of checks) counts[from]++
   return counts
 }
 
-function reviewOf({ namespace }: AdmissionRequest): EventResource {
+function getReview({ namespace }: AdmissionRequest): EventResource {
   const review = { group: 'imagepolicy.k8s.io', version: 'v1alpha1', resource: 'imagereviews' }
   return { ...review, kind: 'ImageReview', ...(namespace && { namespace }) }
 }
 
-function resourceOf(request: AdmissionRequest): EventResource {
+function getResource(request: AdmissionRequest): EventResource {
   const { resource, kind, subResource, namespace } = request
-  const metadata = metadataOf(request.object ?? request.oldObject)
+  const metadata = getMetadata(request.object ?? request.oldObject)
   const name = request.name || metadata('name')
   const [generateName, uid] = [metadata('generateName'), metadata('uid')]
   return {
@@ -268,7 +268,7 @@ function resourceOf(request: AdmissionRequest): EventResource {
 }
 
 /** Returns a reader of `metadata` strings that ignores implausibly long ones. */
-function metadataOf(object: JsonObject | null): (key: string) => string | undefined {
+function getMetadata(object: JsonObject | null): (key: string) => string | undefined {
   const metadata = object === null ? undefined : getOwn(object, 'metadata')
   return (key) => {
     const value = isJsonObject(metadata) ? getOwn(metadata, key) : undefined

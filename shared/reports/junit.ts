@@ -1,5 +1,5 @@
-import { escapeHtml } from '../apiserver/display/page/html.ts'
 import { printable } from './escape.ts'
+import { escapeHtml } from './html/template.ts'
 
 /** Attributes in the order in which they are written. Undefined ones are left out. */
 type Attributes = Readonly<Record<string, string | number | undefined>>

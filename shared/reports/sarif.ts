@@ -1,5 +1,5 @@
 import { wellFormed } from '../bytes.ts'
-import { jsonItems } from './chunks.ts'
+import { formatJsonItems } from './chunks.ts'
 import { jsonText, printable } from './escape.ts'
 
 const SCHEMA = 'https://json.schemastore.org/sarif-2.1.0.json'
@@ -76,17 +76,17 @@ export interface SarifRun {
 export function* writeSarif({ tool, rules, invocation, results }: SarifRun): Generator<string> {
   yield `{"$schema":"${SCHEMA}","version":"2.1.0","runs":[{"columnKind":"utf16CodeUnits",`
   yield `"tool":{"driver":{${formatMembers(tool)},"rules":[`
-  yield* jsonItems(rules)
+  yield* formatJsonItems(rules)
   if (invocation) {
     const { executionSuccessful, exitCode, exitCodeDescription, endTimeUtc } = invocation
     yield ']}},"invocations":[{'
     yield `${formatMembers({ executionSuccessful })},`
     yield `${formatMembers({ exitCode, exitCodeDescription })},`
     yield `${formatMembers({ endTimeUtc })},"toolExecutionNotifications":[`
-    yield* jsonItems(invocation.toolExecutionNotifications)
+    yield* formatJsonItems(invocation.toolExecutionNotifications)
   }
   yield `${invocation ? ']}]' : ']}}'},"results":[`
-  yield* jsonItems(withRuleIndex(results, rules))
+  yield* formatJsonItems(withRuleIndex(results, rules))
   yield ']}]}'
 }
 

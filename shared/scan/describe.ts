@@ -7,7 +7,7 @@ export function describePolicy(input: InputObject): ScanPolicy {
   const annotations = objectAt(input.object, 'metadata', 'annotations')
   const annotated = (key: RegExp) =>
     stringAt(annotations, Object.keys(annotations).find((each) => key.test(each)) ?? '').trim()
-  const control = controlOf(input)
+  const control = getControl(input)
   const description = annotated(/(^|\/)description$/)
   const url = annotated(/(^|\/)(controlUrl|url)$/)
   const severity = annotated(/(^|\/)severity$/)
@@ -22,6 +22,6 @@ export function describePolicy(input: InputObject): ScanPolicy {
   }
 }
 
-export function controlOf({ object }: InputObject): string {
+export function getControl({ object }: InputObject): string {
   return stringAt(object, 'metadata', 'labels', 'controlId')
 }

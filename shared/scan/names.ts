@@ -1,7 +1,7 @@
 import type { FieldSteps, ScannedObject } from './report.ts'
 
 /** `spec.containers[0].image` or `metadata.labels[example.com/team]`. */
-export function fieldText(path: FieldSteps): string {
+export function formatField(path: FieldSteps): string {
   let text = ''
   for (const step of path) {
     const isPlain = typeof step === 'string' && /^[\w-]+$/.test(step)
@@ -11,6 +11,6 @@ export function fieldText(path: FieldSteps): string {
 }
 
 /** `Deployment shop/web`. */
-export function objectText(object: Pick<ScannedObject, 'kind' | 'namespace' | 'name'>): string {
+export function formatObject(object: Pick<ScannedObject, 'kind' | 'namespace' | 'name'>): string {
   return `${object.kind} ${object.namespace && `${object.namespace}/`}${object.name}`
 }

@@ -24,7 +24,7 @@ export interface JudgedRequest {
   /** False if `request.oldObject` is only a stand-in. */
   isOldKnown?: boolean
   /** The same request, but `doubt` is told whenever a stand-in or a guessed field is read. */
-  watch?(request: RequestAttributes, doubt: (text: string) => void): RequestAttributes
+  watch?(request: RequestAttributes, markUnknown: (text: string) => void): RequestAttributes
   /** False for a policy that is not asked this time. */
   asks(policy: string): boolean
 }

@@ -33,7 +33,7 @@ export interface PlacedField extends FailingField {
 }
 
 /** Why a finding does not count. A cluster knows nothing of waivers. */
-export interface FindingWaiver {
+export interface Suppression {
   by: 'baseline' | 'comment' | 'exception'
   reason: string
   /** Its end, as it was written. */
@@ -60,7 +60,7 @@ export interface ScanFinding {
   /** That of the first field, or else of the object. */
   place: ScanRegion
   fields: readonly PlacedField[]
-  waiver?: FindingWaiver | undefined
+  waiver?: Suppression | undefined
 }
 
 export interface SkippedPolicy {

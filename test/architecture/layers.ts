@@ -11,7 +11,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/engine': 'host-calls < * existing messages',
   'shared/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
-  'shared/scan': '* < read blame images waivers < cluster < judge < fix reports',
+  'shared/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
   functions: 'deployment < adapters < events < middleware < policy-bundle < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common commands < *',
 }

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type PolicyPrograms, programsOf } from '#shared/apiserver/policies/compile.ts'
 import { type JsonObject, parseJson } from '#shared/json.ts'
-import { findFailingFields } from '#shared/scan/blame/fields.ts'
-import { asWritten } from '#shared/scan/blame/written.ts'
-import { fieldText } from '#shared/scan/names.ts'
+import { findFailingFields } from '#shared/scan/attribution/fields.ts'
+import { toWrittenFields } from '#shared/scan/attribution/written.ts'
+import { formatField } from '#shared/scan/names.ts'
 import {
   creationOf,
   describeFailingField,
@@ -12,7 +12,7 @@ import {
   MINOR,
   programsFor,
   withFixes,
-} from '#test/shared/scan/blame/blamed.ts'
+} from '#test/shared/scan/attribution/attributed.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
 import { FIELD_DEVIATIONS } from './scan-fields-deviations.ts'
@@ -66,7 +66,7 @@ function libraryCase({ id, object, policy, params, paths }: Recorded, library: R
   const input = creation(object)
   const errors: string[] = []
   const fields = programs.validations.flatMap((_, index) => {
-    const own = asWritten(
+    const own = toWrittenFields(
       findFailingFields({ programs, index, input }),
       input.request.object!,
       object,
@@ -79,7 +79,7 @@ function libraryCase({ id, object, policy, params, paths }: Recorded, library: R
   })
   const { fix = [], review = [] } = paths ?? {}
   const theirs: string[] = [...fix.map(({ path }: Recorded) => path), ...review]
-  const ours = fields.map(({ path }) => fieldText(path))
+  const ours = fields.map(({ path }) => formatField(path))
   if (theirs.length === 0) return [id, [], errors]
   if (ours.length === 0) errors.push('no-field')
   errors.push(...ours.filter((path) => !theirs.some((each) => isWithin(path, each))))

@@ -20,7 +20,7 @@ export async function runScanRules(casesDir: string): Promise<SuiteResult> {
       isComplete: true,
     })
     if (expect.refusedAtCreate) {
-      const told = report.faults.filter(
+      const reported = report.faults.filter(
         ({ message, place }) =>
           place?.file === 'policies.yaml' &&
           expect.refusedAtCreate.includes(message.replace(/^.*?(is invalid|"): /, '')),
@@ -28,7 +28,7 @@ export async function runScanRules(casesDir: string): Promise<SuiteResult> {
       tally.record(
         id,
         'exit 2, told',
-        `exit ${report.exitCode}, ${told.length > 0 ? 'told' : report.faults[0]?.message}`,
+        `exit ${report.exitCode}, ${reported.length > 0 ? 'told' : report.faults[0]?.message}`,
       )
     } else {
       const isLeak = !expect.allowed && report.exitCode === 0

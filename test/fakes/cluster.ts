@@ -1,7 +1,7 @@
-import { reportDocuments } from '#cli/commands/report/documents.ts'
+import { buildReportDocuments } from '#cli/commands/report/documents.ts'
 import { isEvent } from '#cli/commands/report/event-guard.ts'
 import { Fold } from '#cli/commands/report/fold.ts'
-import { parsedJson } from '#cli/commands/report/json-extent.ts'
+import { tryParseJson } from '#cli/commands/report/json-extent.ts'
 import { clusterOf } from '#cli/commands/test/cluster.ts'
 import { hashOf } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
@@ -134,9 +134,9 @@ export async function createCluster(
 
 function reportsIn(lines: readonly string[]): JsonObject[] {
   const fold = new Fold()
-  const records = lines.map((line) => parsedJson(line.slice(line.indexOf('{'))))
+  const records = lines.map((line) => tryParseJson(line.slice(line.indexOf('{'))))
   for (const event of records.filter(isEvent)) fold.add(event)
-  return [...reportDocuments('policyreport', fold.results())].flatMap((text) =>
+  return [...buildReportDocuments('policyreport', fold.results())].flatMap((text) =>
     parseYaml(text).filter(isJsonObject),
   )
 }

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { packageRoot, packageVersion } from '#cli/common/package.ts'
-import { pageHead } from '#shared/apiserver/display/page/head.ts'
-import type { Markup } from '#shared/apiserver/display/page/html.ts'
+import { renderHead } from '#shared/reports/html/page.ts'
+import type { Markup } from '#shared/reports/html/template.ts'
 
 interface PageParts {
   title: string
@@ -24,7 +24,7 @@ export async function htmlDocument({
   const sheets = await Promise.all(
     [...TRACE_STYLES, ...styles].map((file) => readFile(browserFile(file), 'utf8')),
   )
-  const head = pageHead({ title, version: packageVersion(), style: sheets.join('\n'), script })
+  const head = renderHead({ title, version: packageVersion(), style: sheets.join('\n'), script })
   return `${head}
 <body>
 ${body.html}

@@ -7,28 +7,28 @@ import { escapeOutput } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { parseDuration } from '#functions/middleware/deadline.ts'
 import { Coverage } from './coverage.ts'
-import { csvLines } from './csv.ts'
-import { reportDocuments } from './documents.ts'
-import { Fold, type FoldOptions, type Omissions, type Result, summaryOf } from './fold.ts'
-import { htmlPage } from './html/page.ts'
+import { renderCsv } from './csv.ts'
+import { buildReportDocuments } from './documents.ts'
+import { Fold, type FoldOptions, type Omissions, type Result, summarize } from './fold.ts'
+import { renderPage } from './html/page.ts'
 import { Tally } from './html/tally.ts'
-import { junitLines } from './junit.ts'
-import { gapsOf, readLogs } from './logs.ts'
-import { sarifLines } from './sarif.ts'
-import { jsonLines, textLines } from './text.ts'
+import { renderJunit } from './junit.ts'
+import { describeGaps, readLogs } from './logs.ts'
+import { renderSarif } from './sarif.ts'
+import { renderJson, renderText } from './text.ts'
 
 type ReportFormat = 'policyreport' | 'openreports' | 'sarif' | 'junit' | 'csv' | 'text' | 'json'
 
 const WRITERS: Readonly<
   Record<ReportFormat, (io: Io, results: readonly Result[]) => Iterable<string>>
 > = {
-  policyreport: (_, results) => reportDocuments('policyreport', results),
-  openreports: (_, results) => reportDocuments('openreports', results),
-  sarif: (_, results) => sarifLines(results),
-  junit: (_, results) => junitLines(results),
-  csv: (_, results) => csvLines(results),
-  text: textLines,
-  json: (_, results) => jsonLines(results),
+  policyreport: (_, results) => buildReportDocuments('policyreport', results),
+  openreports: (_, results) => buildReportDocuments('openreports', results),
+  sarif: (_, results) => renderSarif(results),
+  junit: (_, results) => renderJunit(results),
+  csv: (_, results) => renderCsv(results),
+  text: renderText,
+  json: (_, results) => renderJson(results),
 }
 
 const FORMATS = [...Object.keys(WRITERS), 'html']
@@ -75,7 +75,7 @@ export function reportCommand(cli: Cli): Command {
     .addHelpText('after', HELP)
     .action(
       cli.action('report', (files: string[], options: ReportOptions) =>
-        report(cli.io, logsOf(cli.io, files), {
+        report(cli.io, getLogs(cli.io, files), {
           ...options,
           output: options.format ?? options.output,
         }),
@@ -83,7 +83,7 @@ export function reportCommand(cli: Cli): Command {
     )
 }
 
-function logsOf(io: Io, files: readonly string[]): readonly string[] {
+function getLogs(io: Io, files: readonly string[]): readonly string[] {
   if (files.length > 0) return files
   if (!io.isInputTerminal) return ['-']
   throw badInput(
@@ -99,7 +99,7 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
     files.map((file) => (file === '-' ? '/dev/stdin' : file)),
   )
   const filters: FoldOptions = {
-    ...(options.since !== undefined && { since: sinceOf(options.since, Date.now()) }),
+    ...(options.since !== undefined && { since: parseSince(options.since, Date.now()) }),
     ...(options.cluster !== undefined && { clusters: options.cluster }),
     ...(options.policy !== undefined && { policies: options.policy }),
     admittedOnly: options.admitted === true,
@@ -120,13 +120,13 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
     decision: (record) => tally?.addDecision(record),
   })
   const results = fold?.results() ?? []
-  const gaps = [...gapsOf(read), ...coverage.gaps()]
+  const gaps = [...describeGaps(read), ...coverage.gaps()]
   for (const file of pages) {
-    if (tally) await writeOutput(io, file, () => [htmlPage(tally, filters, gaps)])
+    if (tally) await writeOutput(io, file, () => [renderPage(tally, filters, gaps)])
   }
   if (writer) await writeOutput(io, outputFile, (to) => writer(to, results))
   io.err(escapeOutput(io, notes(fold?.omitted, gaps, results, options)))
-  const { fail, error } = summaryOf(results)
+  const { fail, error } = summarize(results)
   if (failOn === undefined) return 0
   // A request that was denied before any policy came to a result is an error too.
   const unjudged = options.admitted ? 0 : (fold?.omitted.withoutPolicy ?? 0)
@@ -168,7 +168,7 @@ function notes(
     .join('')
 }
 
-function sinceOf(text: string, now: number): number {
+function parseSince(text: string, now: number): number {
   const days = /^(\d{1,5})d$/.exec(text)?.[1]
   const ago = days === undefined ? parseDuration(text) : Number(days) * 86_400_000
   if (ago !== undefined) return now - ago

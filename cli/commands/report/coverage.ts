@@ -1,5 +1,5 @@
 import type { PolicyEvent } from '#shared/reports/event.ts'
-import { type FoldOptions, isWanted } from './fold.ts'
+import { type FoldOptions, matchesFilters } from './fold.ts'
 
 /** Notices logs that have events, but none about what was asked: their report would look clean. */
 export class Coverage {
@@ -18,7 +18,7 @@ export class Coverage {
     if (event.phase !== 'mutate') this.#hasVerdicts = true
     this.#clusters.delete(event.cluster)
     for (const name of this.#policies) {
-      if (isWanted({ policies: [name] }, event, 0)) this.#policies.delete(name)
+      if (matchesFilters({ policies: [name] }, event, 0)) this.#policies.delete(name)
     }
   }
 

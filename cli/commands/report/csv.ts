@@ -1,7 +1,7 @@
 import { writeCsvRow } from '#shared/reports/csv.ts'
-import { messageOf } from './documents.ts'
-import { type Result, resourceName } from './fold.ts'
-import { reasonsAbout } from './reasons.ts'
+import { getMessage } from './documents.ts'
+import { getResourceName, type Result } from './fold.ts'
+import { findReasons } from './reasons.ts'
 
 const COLUMNS = [
   'time',
@@ -26,16 +26,16 @@ const COLUMNS = [
 ] as const
 
 /** CSV (RFC 4180) with a header, one row for every image of every result; a result without images has one row. */
-export function* csvLines(results: readonly Result[]): Generator<string> {
+export function* renderCsv(results: readonly Result[]): Generator<string> {
   yield writeCsvRow(COLUMNS)
   for (const result of results) {
     const images = result.images.length > 0 ? result.images : [undefined]
     for (const image of images)
-      yield writeCsvRow(COLUMNS.map((column) => cellOf(column, result, image)))
+      yield writeCsvRow(COLUMNS.map((column) => getCell(column, result, image)))
   }
 }
 
-function cellOf(
+function getCell(
   column: (typeof COLUMNS)[number],
   result: Result,
   image: Result['images'][number] | undefined,
@@ -46,7 +46,7 @@ function cellOf(
     case 'subresource':
       return result.resource[column] ?? ''
     case 'name':
-      return resourceName(result)
+      return getResourceName(result)
     case 'result':
       return result.status
     case 'image':
@@ -57,9 +57,9 @@ function cellOf(
     case 'exceptions':
       return result.exceptions?.join(' ') ?? ''
     case 'reasons':
-      return reasonsAbout(result, image?.image).join('; ')
+      return findReasons(result, image?.image).join('; ')
     case 'message':
-      return messageOf(result)
+      return getMessage(result)
     default:
       return result[column] ?? ''
   }

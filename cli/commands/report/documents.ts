@@ -6,8 +6,8 @@ import {
   type ReportApi,
   writePolicyReport,
 } from '#shared/reports/policy-report.ts'
-import { type Result, resourceName } from './fold.ts'
-import { reasonLines } from './reasons.ts'
+import { getResourceName, type Result } from './fold.ts'
+import { formatReasons } from './reasons.ts'
 
 /** `source` of results, as Kyverno writes it for image policies. */
 const SOURCE = 'KyvernoImageValidatingPolicy'
@@ -15,16 +15,19 @@ const SOURCE = 'KyvernoImageValidatingPolicy'
 const LABEL_VALUE = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/
 
 /** One YAML report per resource, as in Kyverno, with a name derived from cluster and resource. */
-export function* reportDocuments(api: ReportApi, results: readonly Result[]): Generator<string> {
+export function* buildReportDocuments(
+  api: ReportApi,
+  results: readonly Result[],
+): Generator<string> {
   for (const [identity, group] of byResource(results))
-    yield `${writePolicyReport(api, reportOf(identity, group))}\n`
+    yield `${writePolicyReport(api, buildReport(identity, group))}\n`
 }
 
 /** Groups results by resource, subresources included. `Fold.results` has them side by side. */
 function* byResource(results: readonly Result[]): Generator<[string, Result[]]> {
   let open: [string, Result[]] | undefined
   for (const result of results) {
-    const identity = identityOf(result)
+    const identity = getIdentity(result)
     if (open?.[0] === identity) open[1].push(result)
     else {
       if (open !== undefined) yield open
@@ -34,40 +37,40 @@ function* byResource(results: readonly Result[]): Generator<[string, Result[]]> 
   if (open !== undefined) yield open
 }
 
-function identityOf(result: Result): string {
+function getIdentity(result: Result): string {
   const { group, kind, namespace = '' } = result.resource
-  return JSON.stringify([result.cluster, group, kind, namespace, resourceName(result)])
+  return JSON.stringify([result.cluster, group, kind, namespace, getResourceName(result)])
 }
 
-function reportOf(identity: string, results: readonly Result[]): PolicyReport {
+function buildReport(identity: string, results: readonly Result[]): PolicyReport {
   const [first] = results
   if (first === undefined) throw new TypeError('a report without results')
-  const scope = scopeOf(first)
+  const scope = getScope(first)
   return {
     name: `countersign-${hash('sha256', identity, 'hex').slice(0, 32)}`,
     namespace: scope.namespace,
     labels: {
       'countersign.dev/cluster': LABEL_VALUE.test(first.cluster) ? first.cluster : undefined,
     },
-    owner: ownerOf(results, scope),
+    owner: getOwner(results, scope),
     source: SOURCE,
     scope,
-    results: results.map(resultOf),
+    results: results.map(getResult),
   }
 }
 
 /** A Namespace is cluster-scoped, although requests carry its name as their namespace. */
-function namespaceOf({ group, kind, namespace }: EventResource): string | undefined {
+function getNamespace({ group, kind, namespace }: EventResource): string | undefined {
   return group === '' && kind === 'Namespace' ? undefined : namespace
 }
 
-function scopeOf(result: Result) {
+function getScope(result: Result) {
   const { group, version, kind, uid } = result.resource
   return {
     apiVersion: group === '' ? version : `${group}/${version}`,
     kind,
-    name: resourceName(result),
-    namespace: namespaceOf(result.resource),
+    name: getResourceName(result),
+    namespace: getNamespace(result.resource),
     uid: result.verdict === 'allow' ? uid : undefined,
   }
 }
@@ -76,33 +79,33 @@ function scopeOf(result: Result) {
  * The owner, so that the report is garbage-collected with its resource. Omitted after a
  * denial: the resource may not exist, and the report would be collected at once.
  */
-function ownerOf(
+function getOwner(
   results: readonly Result[],
-  scope: ReturnType<typeof scopeOf>,
+  scope: ReturnType<typeof getScope>,
 ): PolicyReport['owner'] {
   const { apiVersion, kind, name, uid } = scope
   const isThere = results.every(({ verdict }) => verdict === 'allow')
   return isThere && uid !== undefined && name !== '' ? { apiVersion, kind, name, uid } : undefined
 }
 
-function resultOf(result: Result): PolicyReportResult {
+function getResult(result: Result): PolicyReportResult {
   return {
     policy: result.policy,
     rule: result.rule,
     result: result.status,
-    message: messageOf(result),
+    message: getMessage(result),
     time: Date.parse(result.time),
-    properties: propertiesOf(result),
+    properties: getProperties(result),
   }
 }
 
 /** A result's message; a pass defaults to `success`, as in Kyverno. */
-export function messageOf({ message, status }: Pick<Result, 'message' | 'status'>): string {
+export function getMessage({ message, status }: Pick<Result, 'message' | 'status'>): string {
   return message ?? (status === 'pass' ? 'success' : '')
 }
 
 /** The policy's audit annotations, Kyverno's properties, and ours under `countersign.dev/`. */
-function propertiesOf(result: Result): Record<string, string | undefined> {
+function getProperties(result: Result): Record<string, string | undefined> {
   const { properties = {}, exceptions = [], images, resource } = result
   const signers = new Set<string>()
   for (const { verifiedBy } of images) for (const name of verifiedBy) signers.add(name)
@@ -116,7 +119,7 @@ function propertiesOf(result: Result): Record<string, string | undefined> {
     ['countersign.dev/subresource', resource.subresource],
     ['countersign.dev/images', images.map(({ image }) => image).join(',')],
     ['countersign.dev/verified-by', [...signers].join(',')],
-    ['countersign.dev/reasons', reasonLines(result).join('\n')],
+    ['countersign.dev/reasons', formatReasons(result).join('\n')],
     ['countersign.dev/review-uid', result.uid],
   ]
   return { ...properties, ...Object.fromEntries(own.filter(([, value]) => value)) }

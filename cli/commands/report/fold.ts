@@ -53,8 +53,8 @@ export class Fold {
    */
   add(event: PolicyEvent): void {
     const time = Date.parse(event.time)
-    if (!isWanted(this.#options, event, time)) return
-    const why = omissionOf(event)
+    if (!matchesFilters(this.#options, event, time)) return
+    const why = getOmission(event)
     if (why === 'delete' && event.verdict === 'allow') this.#end(resourceKey(event), time)
     if (why !== undefined) {
       this.omitted[why]++
@@ -64,7 +64,7 @@ export class Fold {
     const result = { ...event, policy, rule }
     if (verdict === 'allow' && resource.generateName && resource.name) {
       // This admission supersedes earlier denials under the same `generateName`.
-      this.#end(keyOf(result, `${resource.generateName}*`), time)
+      this.#end(getKey(result, `${resource.generateName}*`), time)
     }
     if (verdict === 'deny' && this.#options.admittedOnly) this.omitted.denied++
     else this.#keep(result, time)
@@ -76,13 +76,13 @@ export class Fold {
       ({ time, keys }) => !keys.some((key) => (this.#ended.get(key) ?? -Infinity) >= time),
     )
     return left
-      .map(({ result }) => ({ result, order: orderOf(result) }))
+      .map(({ result }) => ({ result, order: getOrder(result) }))
       .sort((a, b) => compareOrders(a.order, b.order))
       .map(({ result }) => result)
   }
 
   #keep(result: Result, time: number): void {
-    const key = keyOf(result, resourceName(result))
+    const key = getKey(result, getResourceName(result))
     const known = this.#results.get(key)
     if (known !== undefined && known.time > time) return
     this.#results.set(key, { result, time, keys: [key, resourceKey(result)] })
@@ -103,7 +103,7 @@ export class Fold {
 }
 
 /** True unless `--since`, `--cluster` or `--policy` leave this out. */
-export function isWanted(
+export function matchesFilters(
   { since, clusters, policies }: FoldOptions,
   { cluster, policy }: Pick<PolicyEvent, 'cluster' | 'policy'>,
   time: number,
@@ -121,7 +121,7 @@ export function isFinding({ status }: Pick<PolicyEvent, 'status'>): boolean {
 }
 
 /** How many results have each status. */
-export function summaryOf(results: readonly Pick<Result, 'status'>[]): Record<EventStatus, number> {
+export function summarize(results: readonly Pick<Result, 'status'>[]): Record<EventStatus, number> {
   const summary = { pass: 0, fail: 0, warn: 0, error: 0, skip: 0 }
   for (const { status } of results) summary[status]++
   return summary
@@ -134,7 +134,7 @@ const MAX_NAME_IMAGES = 5
  * The name of a resource in reports. Controllers retry denied objects under new names, so these are
  * merged as `<generateName>*`. An image review has no name and is identified by its images.
  */
-export function resourceName(event: PolicyEvent): string {
+export function getResourceName(event: PolicyEvent): string {
   const { phase, verdict, resource } = event
   const { name = '', generateName } = resource
   if (phase === 'image-review') {
@@ -145,7 +145,7 @@ export function resourceName(event: PolicyEvent): string {
   return generateName && (verdict === 'deny' || name === '') ? `${generateName}*` : name
 }
 
-function omissionOf({ dryRun, phase, operation, policy }: PolicyEvent) {
+function getOmission({ dryRun, phase, operation, policy }: PolicyEvent) {
   if (dryRun) return 'dryRun'
   if (phase === 'mutate') return 'mutate'
   if (operation === 'DELETE') return 'delete'
@@ -156,7 +156,7 @@ function imagesIn({ images }: PolicyEvent): string[] {
   return [...new Set(images.map(({ image }) => image))].sort()
 }
 
-function keyOf(result: Result, name: string): string {
+function getKey(result: Result, name: string): string {
   const { cluster, resource, policy, autogen, phase } = result
   const { group, kind, namespace, subresource } = resource
   const at = phase === 'image-review' ? imagesIn(result) : name
@@ -165,7 +165,7 @@ function keyOf(result: Result, name: string): string {
 
 function resourceKey(event: PolicyEvent): string {
   const { group, kind, namespace } = event.resource
-  return JSON.stringify([event.cluster, group, kind, namespace, resourceName(event)])
+  return JSON.stringify([event.cluster, group, kind, namespace, getResourceName(event)])
 }
 
 function compareOrders(left: readonly string[], right: readonly string[]): number {
@@ -176,8 +176,8 @@ function compareOrders(left: readonly string[], right: readonly string[]): numbe
   return 0
 }
 
-function orderOf(result: Result): string[] {
+function getOrder(result: Result): string[] {
   const { cluster, resource, policy, autogen = '' } = result
   const { namespace = '', kind, group, subresource = '' } = resource
-  return [cluster, namespace, kind, group, resourceName(result), subresource, policy, autogen]
+  return [cluster, namespace, kind, group, getResourceName(result), subresource, policy, autogen]
 }

@@ -10,14 +10,14 @@ const [QUOTE, BACKSLASH, SPACE] = [0x22, 0x5c, 0x20]
 const BETWEEN_STRINGS = /[\w\s.+:,-]/
 
 /** Finds the end of the object at `start` by its strings and brackets. It does not validate it. */
-export function extentOf(text: string, start: number): Extent {
+export function findExtent(text: string, start: number): Extent {
   let depth = 0
   let last = ','
   for (let at = start; at < text.length; at++) {
     const character = text.charAt(at)
     if (character === ' ' || character === '\n') continue
     if (character === '"') {
-      at = stringEnd(text, at + 1)
+      at = findStringEnd(text, at + 1)
       if (at < text.length && text.charCodeAt(at) !== QUOTE) return { kind: 'broken', end: at }
     } else if (character === '{' || character === '[') {
       if (!':,['.includes(last) || ++depth > REPORT_MAX_NESTING) return { kind: 'broken', end: at }
@@ -32,7 +32,7 @@ export function extentOf(text: string, start: number): Extent {
 }
 
 /** The position of the quote that ends a string, of a control character, or of the text's end. */
-export function stringEnd(text: string, from: number): number {
+export function findStringEnd(text: string, from: number): number {
   for (let at = from; at < text.length; at++) {
     const code = text.charCodeAt(at)
     if (code === QUOTE || code < SPACE) return at
@@ -42,7 +42,7 @@ export function stringEnd(text: string, from: number): number {
 }
 
 /** The value of JSON, or undefined. */
-export function parsedJson(text: string): unknown {
+export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {

@@ -31,7 +31,7 @@ export async function readLogs(
   const older = new OlderEvents(into.event)
   for (const file of files) {
     const name = file === '-' ? STDIN : file
-    const told = new Set<string>()
+    const reported = new Set<string>()
     const sink: LogSink = {
       event(event) {
         reading.events++
@@ -44,15 +44,15 @@ export async function readLogs(
       },
       addError(message, line) {
         reading.unreadable++
-        if (told.has(message) || reading.errors.length === REPORT_NAMED_ERRORS) return
-        told.add(message)
+        if (reported.has(message) || reading.errors.length === REPORT_NAMED_ERRORS) return
+        reported.add(message)
         reading.errors.push(`${name}${line === undefined ? '' : `:${line}`}: ${message}`)
       },
     }
     try {
-      await readLog(file === '-' ? io.input : opened(file), sink)
+      await readLog(file === '-' ? io.input : openLog(file), sink)
     } catch (thrown) {
-      throw unreadableFile(name, thrown)
+      throw toReadError(name, thrown)
     }
   }
   older.end()
@@ -60,12 +60,12 @@ export async function readLogs(
 }
 
 /** A file that is named as gzip must be that. Any other is told by its content. */
-function opened(file: string): AsyncIterable<Uint8Array> {
+function openLog(file: string): AsyncIterable<Uint8Array> {
   const stream = createReadStream(file)
   return file.endsWith('.gz') ? pipeline(stream, createGunzip(), () => undefined) : stream
 }
 
-function unreadableFile(file: string, thrown: unknown): unknown {
+function toReadError(file: string, thrown: unknown): unknown {
   const isError = thrown instanceof Error && 'code' in thrown
   if (thrown instanceof AdmissionError || !isError) return thrown
   const isCut = thrown.code === 'Z_BUF_ERROR'
@@ -73,7 +73,7 @@ function unreadableFile(file: string, thrown: unknown): unknown {
 }
 
 /** What a report of these logs may lack, a sentence each. */
-export function gapsOf({ events, unreadable, errors }: Reading): string[] {
+export function describeGaps({ events, unreadable, errors }: Reading): string[] {
   const hint =
     'functions log them unless their config says events: {log: false}, and a query must return @message'
   const none = unreadable > 0 ? 'no event found' : `no event found: ${hint}`

@@ -64,7 +64,7 @@ export class OlderEvents {
 
   #release({ reasons, waiting }: PairedReview): void {
     for (const event of waiting.splice(0)) {
-      this.#emit(reasons ? { ...event, reasons: reasonsFor(event, reasons) } : event)
+      this.#emit(reasons ? { ...event, reasons: getReasons(event, reasons) } : event)
     }
   }
 }
@@ -73,7 +73,7 @@ export class OlderEvents {
  * A decision line has the reasons of all its policies. During a key rotation it also has those of
  * images that passed by the other key, which are left out if anything else explains the failure.
  */
-function reasonsFor({ images }: PolicyEvent, all: readonly AppliedReason[]): AppliedReason[] {
+function getReasons({ images }: PolicyEvent, all: readonly AppliedReason[]): AppliedReason[] {
   const signers = new Map(images.map(({ image, verifiedBy }) => [image, verifiedBy]))
   const own = all.filter(({ image }) => signers.has(image))
   const unverified = own.filter(

@@ -4,7 +4,7 @@ import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/event
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { isEvent } from './event-guard.ts'
 import { type LogError, LogScanner } from './scanner.ts'
-import { isGzip, textOf } from './text-stream.ts'
+import { decodeText, isGzip } from './text-stream.ts'
 
 /** Takes what a log holds. */
 export interface LogSink {
@@ -43,7 +43,7 @@ export async function readLog(bytes: AsyncIterable<Uint8Array>, sink: LogSink): 
     value: (value, line) => records.take(value, 0, line),
     addError: (error, line) => records.addError(error, line),
   })
-  for await (const piece of textOf(bytes)) scanner.push(piece)
+  for await (const piece of decodeText(bytes)) scanner.push(piece)
   scanner.end()
   records.end()
 }
@@ -51,7 +51,7 @@ export async function readLog(bytes: AsyncIterable<Uint8Array>, sink: LogSink): 
 /** Takes the records of ours out of their envelopes. */
 class Records {
   readonly #sink: LogSink
-  #faultyLine = 0
+  #lastErrorLine = 0
   /** Rows that Logs Insights returned, and rows that it says matched. */
   readonly #insights = { returned: 0, matched: 0 }
   /** True if the last thing read is a page of CloudWatch Logs that names a next one. */
@@ -69,8 +69,8 @@ class Records {
   }
 
   addError(error: keyof typeof ERRORS, line: number): void {
-    if (line !== this.#faultyLine) this.#sink.addError(ERRORS[error], line)
-    this.#faultyLine = line
+    if (line !== this.#lastErrorLine) this.#sink.addError(ERRORS[error], line)
+    this.#lastErrorLine = line
   }
 
   end(): void {
@@ -105,7 +105,7 @@ class Records {
   }
 
   #text(text: string, depth: number, line: number): void {
-    const plain = PACKED.test(text) ? unpacked(text) : text
+    const plain = PACKED.test(text) ? unpack(text) : text
     if (plain === undefined) {
       this.addError('batch', line)
       return
@@ -117,7 +117,7 @@ class Records {
   }
 }
 
-function unpacked(base64: string): string | undefined {
+function unpack(base64: string): string | undefined {
   const bytes = Buffer.from(base64, 'base64')
   if (!isGzip(bytes)) return bytes.toString()
   try {

@@ -3,17 +3,17 @@ import type { AppliedReason } from '#shared/engine/types.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 
 /** Formats a reason as `attestor release: …`, for a place where its image is named already. */
-export function reasonText({ attestor, attestation, reason }: AppliedReason): string {
+export function formatReason({ attestor, attestation, reason }: AppliedReason): string {
   const what = attestation === undefined ? '' : `attestation ${attestation}, `
   return `${what}attestor ${attestor}: ${withoutDigests(reason)}`
 }
 
 /** The reasons of an event, each after its image. */
-export function reasonLines({ reasons = [] }: PolicyEvent): string[] {
-  return reasons.map((each) => `${each.image}: ${reasonText(each)}`)
+export function formatReasons({ reasons = [] }: PolicyEvent): string[] {
+  return reasons.map((each) => `${each.image}: ${formatReason(each)}`)
 }
 
 /** The reasons about one image of an event. */
-export function reasonsAbout({ reasons = [] }: PolicyEvent, image: string | undefined): string[] {
-  return reasons.filter((each) => each.image === image).map(reasonText)
+export function findReasons({ reasons = [] }: PolicyEvent, image: string | undefined): string[] {
+  return reasons.filter((each) => each.image === image).map(formatReason)
 }

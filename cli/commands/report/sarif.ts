@@ -2,37 +2,37 @@ import { packageVersion } from '#cli/common/package.ts'
 import { wellFormed } from '#shared/bytes.ts'
 import { withLineEnds } from '#shared/reports/chunks.ts'
 import { type SarifResult, sarifMessage, writeSarif } from '#shared/reports/sarif.ts'
-import { messageOf } from './documents.ts'
-import { isFinding, type Result, resourceName } from './fold.ts'
-import { reasonLines } from './reasons.ts'
-import { resourceText } from './text.ts'
+import { getMessage } from './documents.ts'
+import { getResourceName, isFinding, type Result } from './fold.ts'
+import { formatReasons } from './reasons.ts'
+import { formatResource } from './text.ts'
 
 /** SARIF 2.1.0: a rule for every policy, a result for every finding. */
-export function sarifLines(all: readonly Result[]): Iterable<string> {
+export function renderSarif(all: readonly Result[]): Iterable<string> {
   const policies = [...new Set(all.map(({ policy }) => policy))]
   const tool = { name: 'countersign', version: packageVersion() }
   const rules = policies.map((id) => ({ id, shortDescription: { text: `Image policy ${id}` } }))
-  return withLineEnds(writeSarif({ tool, rules, results: findingsOf(all) }))
+  return withLineEnds(writeSarif({ tool, rules, results: listFindings(all) }))
 }
 
 /** GitHub does not read a result's `kind`, and would open an alert for each pass. */
-function* findingsOf(all: readonly Result[]): Generator<SarifResult> {
-  for (const result of all) if (isFinding(result)) yield resultOf(result)
+function* listFindings(all: readonly Result[]): Generator<SarifResult> {
+  for (const result of all) if (isFinding(result)) yield getResult(result)
 }
 
-function resultOf(result: Result): SarifResult {
+function getResult(result: Result): SarifResult {
   const { policy, cluster, images, action, verdict, operation, uid, time } = result
-  const name = resourceText(result)
-  const text = messageOf(result) || result.status
+  const name = formatResource(result)
+  const text = getMessage(result) || result.status
   return {
     ruleId: policy,
     kind: 'fail',
     level: action === 'deny' && verdict === 'deny' ? 'error' : 'warning',
-    message: sarifMessage(`${name}: ${text}`, ...reasonLines(result)),
+    message: sarifMessage(`${name}: ${text}`, ...formatReasons(result)),
     locations: [
       {
         // There is no source file, but some SARIF consumers require a physical location.
-        physicalLocation: { artifactLocation: { uri: uriOf(result) }, region: { startLine: 1 } },
+        physicalLocation: { artifactLocation: { uri: getUri(result) }, region: { startLine: 1 } },
         logicalLocations: [{ fullyQualifiedName: name, kind: 'resource' }],
       },
     ],
@@ -52,9 +52,9 @@ function resultOf(result: Result): SarifResult {
   }
 }
 
-function uriOf(result: Result): string {
+function getUri(result: Result): string {
   const { namespace, kind, group } = result.resource
-  const parts = [result.cluster, namespace, group, kind, resourceName(result)]
+  const parts = [result.cluster, namespace, group, kind, getResourceName(result)]
   const segments = parts.filter((part): part is string => part !== undefined && part !== '')
   return segments.map((part) => encodeURIComponent(wellFormed(part))).join('/')
 }

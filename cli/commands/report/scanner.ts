@@ -1,5 +1,5 @@
 import { REPORT_MAX_RECORD_CHARS } from '#shared/limits/events.ts'
-import { extentOf, parsedJson, stringEnd } from './json-extent.ts'
+import { findExtent, findStringEnd, tryParseJson } from './json-extent.ts'
 import { NO_TEXT } from './text-stream.ts'
 
 /** Why a place in a log gave no record. */
@@ -51,7 +51,7 @@ export class LogScanner {
   /** Objects that were too large, and whose end has not come yet. */
   #entered = 0
   /** Up to here `#text` is part of an error that was told. */
-  #toldUpTo = -1
+  #reportedUpTo = -1
   /** Up to here `#text` is a broken record of ours, whose strings others have written. */
   #ownUpTo = -1
 
@@ -89,7 +89,7 @@ export class LogScanner {
     this.#moveTo(at)
     this.#text = text.slice(at)
     this.#wanted = 2 * this.#text.length
-    this.#toldUpTo -= at
+    this.#reportedUpTo -= at
     this.#ownUpTo -= at
   }
 
@@ -104,8 +104,8 @@ export class LogScanner {
   #read({ groups = {}, index: at, 0: start }: RegExpExecArray): number | undefined {
     const text = this.#text
     if (groups.object) return this.#object(at)
-    if (groups.quoted) return this.#string(at, stringEnd(text, at), unescaped)
-    if (groups.cell) return this.#string(at, search(END_OF_CELL, text, at), undoubled)
+    if (groups.quoted) return this.#string(at, findStringEnd(text, at), unescapeText)
+    if (groups.cell) return this.#string(at, search(END_OF_CELL, text, at), undouble)
     if (groups.packed) return this.#string(at, search(END_OF_BASE64, text, at), String)
     if (groups.close) this.#entered = Math.max(0, this.#entered - 1)
     else if (groups.more) this.#sink.value({ events: [], nextToken: start }, this.#line)
@@ -121,13 +121,13 @@ export class LogScanner {
       this.#sink.value(line, this.#line)
       return this.#lineEnd
     }
-    const { kind, end } = extentOf(text, at)
+    const { kind, end } = findExtent(text, at)
     if (kind === 'open' && !this.#isLast) {
       if (this.#mayWait(at)) return undefined
       this.#entered++
       return at + 1
     }
-    const value = kind === 'closed' ? parsedJson(text.slice(at, end)) : undefined
+    const value = kind === 'closed' ? tryParseJson(text.slice(at, end)) : undefined
     if (value === undefined) return this.#broken(at, end)
     this.#sink.value(value, this.#line)
     return end
@@ -137,7 +137,7 @@ export class LogScanner {
   #wholeLine(at: number): unknown {
     if (this.#triedLine === this.#line || this.#text[this.#lineEnd - 1] !== '}') return undefined
     this.#triedLine = this.#line
-    return parsedJson(this.#text.slice(at, this.#lineEnd))
+    return tryParseJson(this.#text.slice(at, this.#lineEnd))
   }
 
   #broken(at: number, end: number): number {
@@ -145,7 +145,7 @@ export class LogScanner {
     // Indented JSON is told by the line where it breaks off, and not where it starts.
     const lines = text[at + 1] === '\n' ? text.slice(at, end).trimEnd().split('\n').length - 1 : 0
     this.#addError(text[end] === NO_TEXT ? 'encoding' : 'cut', at, lines)
-    this.#toldUpTo = Math.max(this.#toldUpTo, end - 1)
+    this.#reportedUpTo = Math.max(this.#reportedUpTo, end - 1)
     if (OWN_RECORD.test(text.slice(at, at + OVERLAP))) this.#ownUpTo = end
     return at + 1
   }
@@ -162,7 +162,7 @@ export class LogScanner {
   }
 
   #addError(error: LogError, at: number, linesBelow = 0): void {
-    if (at > this.#toldUpTo) this.#sink.addError(error, this.#line + linesBelow)
+    if (at > this.#reportedUpTo) this.#sink.addError(error, this.#line + linesBelow)
   }
 }
 
@@ -172,10 +172,10 @@ function search(pattern: RegExp, text: string, from: number): number {
 }
 
 /** What cannot be unescaped becomes the start of an object, which is read as cut. */
-function unescaped(written: string): string {
-  return String(parsedJson(`"${written}"`) ?? '{')
+function unescapeText(written: string): string {
+  return String(tryParseJson(`"${written}"`) ?? '{')
 }
 
-function undoubled(written: string): string {
+function undouble(written: string): string {
   return written.replaceAll('""', '"')
 }

@@ -13,21 +13,21 @@ const GZIP_LAYERS = 2
  * The text of a log in pieces, with `\n` for every kind of line end. Compression and encoding are
  * told from the first bytes, because Firehose's objects and standard input have no telling name.
  */
-export async function* textOf(
+export async function* decodeText(
   bytes: AsyncIterable<Uint8Array>,
   layers = GZIP_LAYERS,
 ): AsyncGenerator<string> {
-  const { start, whole } = await peeked(bytes)
+  const { start, whole } = await peek(bytes)
   if (isGzip(start) && layers > 0) {
     // An error of either stream reaches the reader through the last one.
     const unzipped = pipeline(Readable.from(whole), createGunzip(), () => undefined)
-    yield* textOf(unzipped, layers - 1)
+    yield* decodeText(unzipped, layers - 1)
     return
   }
   // A file that was rotated under its writer starts with zeros, and is not UTF-16 for that.
   const encoding = start[0] === 0 && start[1] === 0 ? 'utf-8' : encodingOf(start)
   let endedInReturn = false
-  for await (const piece of encoding === 'utf-8' ? utf8Of(whole) : decoded(whole, encoding)) {
+  for await (const piece of encoding === 'utf-8' ? getUtf8(whole) : decode(whole, encoding)) {
     if (piece === '') continue
     const rest: string = endedInReturn && piece.startsWith('\n') ? piece.slice(1) : piece
     endedInReturn = piece.endsWith('\r')
@@ -40,7 +40,7 @@ export function isGzip([first, second]: Uint8Array): boolean {
 }
 
 /** At least the first two bytes of a stream, and all of it. */
-async function peeked(bytes: AsyncIterable<Uint8Array>) {
+async function peek(bytes: AsyncIterable<Uint8Array>) {
   const iterator = bytes[Symbol.asyncIterator]()
   let start = Buffer.alloc(0)
   while (start.length < 2) {
@@ -55,17 +55,17 @@ async function peeked(bytes: AsyncIterable<Uint8Array>) {
   return { start, whole: whole() }
 }
 
-async function* decoded(bytes: AsyncIterable<Uint8Array>, encoding: string) {
+async function* decode(bytes: AsyncIterable<Uint8Array>, encoding: string) {
   const decoder = new TextDecoder(encoding)
   for await (const chunk of bytes) yield decoder.decode(chunk, { stream: true })
   yield decoder.decode().replaceAll('\uFFFD', NO_TEXT)
 }
 
-async function* utf8Of(bytes: AsyncIterable<Uint8Array>) {
+async function* getUtf8(bytes: AsyncIterable<Uint8Array>) {
   let held = Buffer.alloc(0)
   for await (const chunk of bytes) {
     const joined = Buffer.concat([held, chunk])
-    const end = lastCharacterOf(joined)
+    const end = getLastCharacter(joined)
     held = joined.subarray(end)
     yield marked(joined.subarray(0, end))
   }
@@ -73,7 +73,7 @@ async function* utf8Of(bytes: AsyncIterable<Uint8Array>) {
 }
 
 /** Where a last character of several bytes starts, which the next chunk may complete. */
-function lastCharacterOf(bytes: Uint8Array): number {
+function getLastCharacter(bytes: Uint8Array): number {
   const index = bytes.subarray(-3).findLastIndex((byte) => byte >= 0xc0)
   return index < 0 ? bytes.length : Math.max(0, bytes.length - 3) + index
 }

@@ -1,38 +1,38 @@
 import type { Io } from '#cli/common/io.ts'
 import { jsonText, printable } from '#shared/reports/escape.ts'
-import { isFinding, type Result, resourceName, summaryOf } from './fold.ts'
-import { reasonsAbout } from './reasons.ts'
+import { getResourceName, isFinding, type Result, summarize } from './fold.ts'
+import { findReasons } from './reasons.ts'
 
 /** Formats a resource as `prod/shop/Deployment/web`, followed by any subresource. */
-export function resourceText(result: Result): string {
+export function formatResource(result: Result): string {
   const { namespace, kind, subresource } = result.resource
-  const parts = [result.cluster, namespace, kind, resourceName(result), subresource]
+  const parts = [result.cluster, namespace, kind, getResourceName(result), subresource]
   return parts.filter(Boolean).join('/')
 }
 
 /** Text output: a paragraph per failure, error or warning, then the totals. */
-export function* textLines(io: Io, results: readonly Result[]): Generator<string> {
+export function* renderText(io: Io, results: readonly Result[]): Generator<string> {
   const { bold, dim, red, yellow } = io.colors
   for (const result of results) {
     const { status, policy, action, message = '', images, time } = result
     if (!isFinding(result)) continue
     const paint = action === 'deny' ? red : yellow
-    yield `${paint(status.padEnd(5))} ${bold(printable(resourceText(result)))}  ${printable(policy)}  ${dim(`${action}, ${printable(time)}`)}\n`
+    yield `${paint(status.padEnd(5))} ${bold(printable(formatResource(result)))}  ${printable(policy)}  ${dim(`${action}, ${printable(time)}`)}\n`
     if (message !== '') yield `      ${printable(message)}\n`
     for (const { image, verifiedBy } of images) {
       const by = verifiedBy.length > 0 ? `  verified by ${verifiedBy.join(', ')}` : ''
       yield `      ${dim(printable(`${image}${by}`))}\n`
-      for (const reason of reasonsAbout(result, image)) yield `        ${printable(reason)}\n`
+      for (const reason of findReasons(result, image)) yield `        ${printable(reason)}\n`
     }
   }
-  const summary = summaryOf(results)
+  const summary = summarize(results)
   const counts = Object.entries(summary).map(([status, count]) => `${count} ${status}`)
   yield `${results.length} results: ${counts.join(', ')}\n`
 }
 
 /** JSON: the summary and every result as the event it comes from. */
-export function* jsonLines(results: readonly Result[]): Generator<string> {
-  yield `{"summary":${JSON.stringify(summaryOf(results))},"results":[`
+export function* renderJson(results: readonly Result[]): Generator<string> {
+  yield `{"summary":${JSON.stringify(summarize(results))},"results":[`
   for (const [at, result] of results.entries()) {
     yield `${at === 0 ? '\n' : ',\n'}${jsonText(result)}`
   }

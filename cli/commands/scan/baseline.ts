@@ -1,10 +1,10 @@
 import type { Io } from '#cli/common/io.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
-import { baselineText } from '#shared/scan/waivers/baseline.ts'
+import { formatBaseline } from '#shared/scan/suppressions/baseline.ts'
 import type { ScanDelivery } from './job.ts'
 import { writeChunks } from './output/write.ts'
-import { diskPath } from './sources/paths.ts'
+import { toDiskPath } from './sources/paths.ts'
 
 /** Records the findings, and returns what the next scan with this baseline will say. */
 export async function withNewBaseline(
@@ -13,12 +13,12 @@ export async function withNewBaseline(
   { input, report }: ScanDelivery,
   scan: (input: ScanInput) => Promise<ScanReport>,
 ): Promise<ScanDelivery> {
-  const { name } = diskPath(file)
+  const { name } = toDiskPath(file)
   if (report.faults.length > 0) {
     const message = `${name} was not written: it would lack the findings of the input that has faults`
     return { input, report: { ...report, faults: [...report.faults, { message }] } }
   }
-  const text = baselineText(report)
+  const text = formatBaseline(report)
   await writeChunks(io, file, [text])
   const written = {
     type: 'info',

@@ -6,12 +6,12 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
-import { unifiedDiff } from '#shared/scan/fix/diff.ts'
+import { formatUnifiedDiff } from '#shared/scan/fix/diff.ts'
 import { fixFiles } from '#shared/scan/fix/files.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import type { ScanNotice, ScanReport } from '#shared/scan/report.ts'
 import type { GatheredInput, ScanDelivery, ScanJob } from './job.ts'
-import { diskPath, realPath } from './sources/paths.ts'
+import { resolveRealPath, toDiskPath } from './sources/paths.ts'
 
 type Change = Awaited<ReturnType<typeof fixFiles>>['changes'][number]
 
@@ -30,9 +30,9 @@ export async function fixOnDisk(
     (name) => !piped.has(name),
   )
   if (flags.dryRun) {
-    const { diff, notes } = diffOf(changes)
+    const { diff, notes } = getDiff(changes)
     return {
-      ...noted(input, before, [...leftBefore, ...notes, summary('would fix', changes)]),
+      ...withNotes(input, before, [...leftBefore, ...notes, summary('would fix', changes)]),
       diff,
     }
   }
@@ -41,7 +41,7 @@ export async function fixOnDisk(
   const files = input.files.map(({ name, text }) => ({ name, text: texts.get(name) ?? text }))
   const fixed = { ...input, files, errors: [...(input.errors ?? []), ...errors] }
   const report = errors.length === 0 ? after : await scan(fixed)
-  return noted(fixed, report, [...left, summary('fixed', saved)])
+  return withNotes(fixed, report, [...left, summary('fixed', saved)])
 }
 
 async function saveAll(io: Io, changes: readonly Change[]) {
@@ -68,14 +68,16 @@ async function save({ name, before, after }: Change): Promise<void> {
 }
 
 /** git compares bytes, so the byte order mark is put back, and it follows no link. */
-function diffOf(changes: readonly Change[]) {
+function getDiff(changes: readonly Change[]) {
   const diff: string[] = []
   const notes: InputError[] = []
   for (const { name, before, after } of changes) {
     const bytes = readFileSync(name)
     const stored = (text: string) => encodeLike(bytes, text).toString()
     if (encodingOf(bytes) === 'utf-8')
-      diff.push(unifiedDiff(diskPath(realPath(name)).name, stored(before), stored(after)))
+      diff.push(
+        formatUnifiedDiff(toDiskPath(resolveRealPath(name)).name, stored(before), stored(after)),
+      )
     else notes.push({ message: `${name} is left out of the diff, which cannot hold UTF-16` })
   }
   return { diff, notes }
@@ -87,7 +89,11 @@ function summary(verb: string, changes: readonly Change[]): InputError {
 }
 
 /** The input gets the notes too, so that a further scan of it keeps them. */
-function noted(input: ScanInput, report: ScanReport, notes: readonly InputError[]): ScanDelivery {
+function withNotes(
+  input: ScanInput,
+  report: ScanReport,
+  notes: readonly InputError[],
+): ScanDelivery {
   const notices = notes.map((note): ScanNotice => ({ ...note, type: 'info' }))
   return {
     input: { ...input, notices: [...(input.notices ?? []), ...notices] },

@@ -6,10 +6,10 @@ import type { ScanFile } from '#shared/scan/input.ts'
 import { minorOf } from '../webhooks/version.ts'
 import type { OpenedImages } from './images/types.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
-import { libraryPaths } from './library/source.ts'
+import { getLibraryPaths } from './library/source.ts'
 import { IGNORE_FILE } from './sources/exclusions.ts'
 import { SourceGatherer } from './sources/gather.ts'
-import { diskPath, isStream, realPath, statIfThere } from './sources/paths.ts'
+import { isStream, resolveRealPath, statIfThere, toDiskPath } from './sources/paths.ts'
 
 /** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
 export async function readScanInput(
@@ -26,16 +26,16 @@ export async function readScanInput(
     baseline = [],
     registry = [],
   } = flags
-  const used = [project.paths, libraryPaths(library), registry].flat()
+  const used = [project.paths, getLibraryPaths(library), registry].flat()
   const reserved = used.concat(baseline)
   // The shell may have redirected the report into the folder that is scanned.
   const outputs = [...writtenBy(job), '/dev/stdout', '/dev/stderr']
-  const written = outputs.map((file) => path.basename(realPath(file)))
+  const written = outputs.map((file) => path.basename(resolveRealPath(file)))
   for (const each of reserved)
     watch?.tree(each, (name) => MANIFEST_NAME.test(name) && !written.includes(name))
   const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
   const found = await gatherer.gather({ files: paths, policies, old })
-  const libraries = await librariesOf(job)
+  const libraries = await getLibraries(job)
   const read = [...Object.values(found), project.policies, libraries.files].flat()
   await refuseOverwrites(job, [...paths, ...used, ...read.map(({ name }) => name)])
   const { omissions } = gatherer
@@ -45,7 +45,7 @@ export async function readScanInput(
     policies: [...project.policies, ...found.policies],
     old: flags.old && found.old,
     libraries: libraries.files,
-    baseline: await baselineOf(job),
+    baseline: await getBaseline(job),
     isForBaseline: flags.writeBaseline !== undefined,
     minor: settings.minor ?? minorOf(project.kubernetes),
     errors: omissions.errors(),
@@ -73,14 +73,14 @@ async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promis
   if (baseline !== undefined) await refuseOverwrite(reports, [baseline])
 }
 
-async function librariesOf({ io, flags }: ScanJob) {
+async function getLibraries({ io, flags }: ScanJob) {
   if (flags.library === undefined) return { files: [], notices: [] }
   const { loadLibraries } = await import('./library/load.ts')
   return loadLibraries(io, flags.library, flags)
 }
 
-async function baselineOf({ io, flags }: ScanJob): Promise<ScanFile | undefined> {
+async function getBaseline({ io, flags }: ScanJob): Promise<ScanFile | undefined> {
   if (flags.baseline === undefined) return undefined
   const { file, text } = await readInput(io, flags.baseline)
-  return { name: diskPath(file).name, text }
+  return { name: toDiskPath(file).name, text }
 }

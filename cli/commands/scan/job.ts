@@ -3,12 +3,12 @@ import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
-import { type ScanFlags, scanSettings } from './options.ts'
-import { type ReportTargets, targetsOf } from './output/targets.ts'
+import { type ScanFlags, toScanSettings } from './options.ts'
+import { parseTargets, type ReportTargets } from './output/targets.ts'
 import type { SourceFile } from './sources/gather.ts'
 import { isStream, statIfThere } from './sources/paths.ts'
 import { isStdin } from './sources/roots.ts'
-import { pipedInput } from './sources/stdin.ts'
+import { detectPipedInput } from './sources/stdin.ts'
 
 /** A command line that makes sense. */
 export interface ScanJob {
@@ -32,8 +32,12 @@ export interface ScanDelivery {
 }
 
 /** Checks the command line, and settles what it means without a path. Throws `CONFIG_INVALID`. */
-export async function jobOf(io: Io, paths: readonly string[], flags: ScanFlags): Promise<ScanJob> {
-  const job = { io, paths, flags, settings: scanSettings(flags), targets: targetsOf(flags) }
+export async function createJob(
+  io: Io,
+  paths: readonly string[],
+  flags: ScanFlags,
+): Promise<ScanJob> {
+  const job = { io, paths, flags, settings: toScanSettings(flags), targets: parseTargets(flags) }
   const { policies = [], old = [], library = [], baseline = [], writeBaseline } = flags
   const read = [paths, policies, old, library, baseline].flat()
   // An unset variable of the shell would otherwise stand for the working folder.
@@ -51,7 +55,7 @@ export async function jobOf(io: Io, paths: readonly string[], flags: ScanFlags):
 }
 
 async function withPipe(job: ScanJob): Promise<ScanJob> {
-  const input = await pipedInput(job.io)
+  const input = await detectPipedInput(job.io)
   if (input && job.flags.watch) throw unwatchable()
   if (input) return { ...job, paths: ['-'], io: { ...job.io, input } }
   job.io.err('countersign scan: standard input is empty, so the working folder is scanned\n')

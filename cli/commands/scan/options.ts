@@ -44,7 +44,7 @@ export interface ScanFlags {
 }
 
 /** What the options say without reading a file. Throws `CONFIG_INVALID` if they make no sense. */
-export function scanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
+export function toScanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
   const operation = operationOf(flags.operation, ['CREATE', 'UPDATE', 'DELETE'])
   const contradiction = contradictionIn(flags, operation)
   if (contradiction !== undefined) throw badInput(contradiction)

@@ -7,18 +7,18 @@ import type { ScanPorts } from '#shared/scan/ports.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
 import { openImages } from './images/project.ts'
 import { readScanInput } from './input.ts'
-import { type GatheredInput, jobOf, type ScanDelivery, type ScanJob } from './job.ts'
+import { createJob, type GatheredInput, type ScanDelivery, type ScanJob } from './job.ts'
 import { limitInlining } from './optimizer.ts'
 import type { ScanFlags } from './options.ts'
 import { deliver } from './output/deliver.ts'
-import { progressOn } from './output/progress.ts'
+import { createProgressReporter } from './output/progress.ts'
 
 export async function runScan(
   io: Io,
   paths: readonly string[],
   flags: ScanFlags,
 ): Promise<ExitCode> {
-  const job = await jobOf(io, paths, flags)
+  const job = await createJob(io, paths, flags)
   if (!flags.watch) return scanOnce(job)
   const { keepScanning } = await import('./watch.ts')
   return keepScanning(job, (watch) => scanOnce(job, watch))
@@ -30,7 +30,7 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   try {
     const input = await io.killable(() => readScanInput(job, project, watch))
     await limitInlining(input.files)
-    const outcome = await outcomeOf(job, input, (each) => judge(job, each, project.images))
+    const outcome = await getOutcome(job, input, (each) => judge(job, each, project.images))
     refuseInterrupted(io.signal)
     const exitCode = await deliver(job, outcome)
     refuseInterrupted(io.signal)
@@ -40,7 +40,7 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   }
 }
 
-async function outcomeOf(
+async function getOutcome(
   job: ScanJob,
   input: GatheredInput,
   scan: (input: ScanInput) => Promise<ScanReport>,
@@ -59,7 +59,7 @@ async function judge(
   input: ScanInput,
   images: ScanPorts['images'],
 ): Promise<ScanReport> {
-  const progress = progressOn(io, input.files.length, flags.quiet === true)
+  const progress = createProgressReporter(io, input.files.length, flags.quiet === true)
   try {
     return await io.killable(() => scanFiles(input, { now: Date.now(), images, progress }))
   } finally {

@@ -3,7 +3,7 @@ import { forTerminal } from '#cli/common/terminal.ts'
 import { mapScalars } from '#shared/apiserver/display/data.ts'
 import { JsonDouble, stringifyJson } from '#shared/json.ts'
 
-export function yamlText(data: unknown): string {
+export function formatYaml(data: unknown): string {
   return kubernetesYaml(
     mapScalars(data, (each) => (each instanceof JsonDouble ? each.value : each)),
   )

@@ -7,7 +7,7 @@ import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
 import { PathReader } from './paths.ts'
-import { unsubmittedAmong, unsubmittedNote } from './unsubmitted.ts'
+import { describeUnsubmitted, findUnsubmitted } from './unsubmitted.ts'
 
 export type GivenObjects = Record<'manifests' | 'old' | 'cluster', InputObject[]>
 
@@ -21,7 +21,7 @@ export async function readGiven(
   const named = [...filename, ...old, ...paths, ...held, answers, patch, body, ca]
   const reader = new PathReader(io, named)
   const errors: InputError[] = []
-  const read = (names: readonly string[]) => objectsOf(reader.read(names), errors)
+  const read = (names: readonly string[]) => getObjects(reader.read(names), errors)
   const [manifests, stored, ofPaths] = [await read(filename), await read(old), await read(paths)]
   const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(held))] }
   throwIfErrors(errors)
@@ -33,8 +33,8 @@ export async function readGiven(
     notes.add(
       'webhooks and policies in -f do not judge the objects before them: use --with for that',
     )
-  const unsubmitted = unsubmittedAmong(ofPaths)
-  if (unsubmitted.length > 0) notes.add(unsubmittedNote(unsubmitted))
+  const unsubmitted = findUnsubmitted(ofPaths)
+  if (unsubmitted.length > 0) notes.add(describeUnsubmitted(unsubmitted))
   return { given, inputs: [...reader.inputs], unsubmitted: unsubmitted.length }
 }
 
@@ -46,7 +46,7 @@ function endsWithConfiguration(manifests: readonly InputObject[]): boolean {
   return configures.at(-1) === true && configures.includes(false)
 }
 
-async function objectsOf(
+async function getObjects(
   files: AsyncIterable<TextFile>,
   errors: InputError[],
 ): Promise<InputObject[]> {

@@ -17,7 +17,7 @@ export interface GivenHook {
   own: OwnRoute | undefined
 }
 
-export function hooksAmong(objects: readonly InputObject[]): GivenHook[] {
+export function findHooks(objects: readonly InputObject[]): GivenHook[] {
   return objects
     .filter(({ object }) => stringAt(object, 'kind').endsWith('WebhookConfiguration'))
     .flatMap(({ object }) => objectsAt(object, 'webhooks'))
@@ -27,21 +27,21 @@ export function hooksAmong(objects: readonly InputObject[]): GivenHook[] {
         name: stringAt(webhook, 'name'),
         service: service
           ? `${stringAt(service, 'namespace')}/${stringAt(service, 'name')}`
-          : serviceAt(`${stringAt(url)}/`)?.service,
-        own: ownRoute(stringAt(url) || stringAt(service, 'path')),
+          : parseServiceUrl(`${stringAt(url)}/`)?.service,
+        own: parseOwnRoute(stringAt(url) || stringAt(service, 'path')),
       }
     })
 }
 
 /** Names and hosts can be chosen freely, so the path is what identifies our webhooks. */
-export function ownRoute(url: string): OwnRoute | undefined {
+export function parseOwnRoute(url: string): OwnRoute | undefined {
   const [, cluster, token, rest] =
     /\/v1\/([^/]+)\/([^/]+)(\/n?ivpol\/(?:mutate|validate)\b.*)/s.exec(url) ?? []
   return cluster && token && rest ? { cluster, token, rest } : undefined
 }
 
 /** The Service that a URL leads to, as `namespace/name`, and its port. */
-export function serviceAt(url: string): { service: string; port: string } | undefined {
+export function parseServiceUrl(url: string): { service: string; port: string } | undefined {
   const [, name, namespace, port = '443'] =
     /^https:\/\/([^./]+)\.([^./]+)\.svc(?::(\d+))?\//.exec(url) ?? []
   return name === undefined ? undefined : { service: `${namespace}/${name}`, port }

@@ -77,7 +77,7 @@ export class Mask {
     isSecret = false,
   ) {
     this.isSecret = isSecret
-    this.#spellings = [...new Set(values.flatMap(spellingsOf))]
+    this.#spellings = [...new Set(values.flatMap(getSpellings))]
       .filter(Boolean)
       .sort((a, b) => b.length - a.length)
     this.#unmistakable = this.#spellings.filter(
@@ -140,7 +140,7 @@ export class Mask {
 }
 
 /** As it is, in JSON, and in JSON that a message quotes. */
-function spellingsOf(value: string): string[] {
+function getSpellings(value: string): string[] {
   const escaped = (text: string) => JSON.stringify(text).slice(1, -1)
   const inJson = [escaped(value), goJsonString(value).slice(1, -1)]
   return [value.trim(), ...inJson, ...inJson.map(escaped)]

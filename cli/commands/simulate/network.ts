@@ -5,7 +5,7 @@ import { objectAt } from '#shared/apiserver/fields.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { isJsonObject } from '#shared/json.ts'
 import { readCaBundle } from '../webhooks/ca.ts'
-import { type GivenHook, serviceAt } from './hooks.ts'
+import { type GivenHook, parseServiceUrl } from './hooks.ts'
 import type { SimulateOptions } from './options.ts'
 
 /** Calls real webhooks, as far as the options allow. */
@@ -18,28 +18,30 @@ export interface WebhookNetwork {
 }
 
 /** Throws `CONFIG_INVALID` for a `--service` or `--ca` that cannot be used. */
-export async function webhookNetwork(
+export async function createWebhookNetwork(
   options: SimulateOptions,
   hooks: readonly GivenHook[],
   notes: Set<string>,
 ): Promise<WebhookNetwork> {
-  const forwards = new Map(options.service?.map((text) => forwardOf(text, hooks)))
-  const forwardTo = (url: string) => forwards.get(serviceAt(url)?.service ?? '')
+  const forwards = new Map(options.service?.map((text) => getForward(text, hooks)))
+  const forwardTo = (url: string) => forwards.get(parseServiceUrl(url)?.service ?? '')
   const ca = options.ca === undefined ? undefined : await readCaBundle(options.ca, Date.now())
   const https = createHttpsClient({ connectTo: ({ href }) => forwardTo(href) })
   let cluster: ClusterState | undefined
   const answer: WebhookClient = async (call) => {
     const forward = forwardTo(call.url)
-    const { service } = serviceAt(call.url) ?? {}
+    const { service } = parseServiceUrl(call.url) ?? {}
     if (!forward && (call.isService || service)) return serviceReply(service, cluster)
-    if (options.offline && !forward) return unasked('--offline forbids calling its URL')
+    if (options.offline && !forward) return createUncalledReply('--offline forbids calling its URL')
     const sent = withoutSideEffects(call)
     if (sent === undefined)
-      return unasked(`with sideEffects ${call.sideEffects}, a call could change something`)
+      return createUncalledReply(
+        `with sideEffects ${call.sideEffects}, a call could change something`,
+      )
     const reply = await https.answer(forward && ca ? { ...sent, caBundle: ca.base64 } : sent)
     const isUnreached = reply.type === 'failure' && reply.message.startsWith('dial ')
     // A port-forward that is not running says nothing about the webhook.
-    if (forward && isUnreached) return unasked(`--service ${service}: ${reply.message}`)
+    if (forward && isUnreached) return createUncalledReply(`--service ${service}: ${reply.message}`)
     if (sent !== call && !isUnreached)
       notes.add(`${call.webhook} was sent dryRun: true, so that the call has no side effects`)
     if (isUnreached || reply.type === 'timeout')
@@ -60,10 +62,10 @@ function serviceReply(service: string | undefined, cluster: ClusterState | undef
   if (name && isKnown && !cluster.get(services, namespace, name)) {
     return { by: 'not called', type: 'failure', message: `service "${name}" not found`, ms: 0 }
   }
-  return unasked('its Service can be reached only inside the cluster')
+  return createUncalledReply('its Service can be reached only inside the cluster')
 }
 
-function unasked(reason: string): HookReply {
+function createUncalledReply(reason: string): HookReply {
   return { by: 'nobody', type: 'unknown', reason }
 }
 
@@ -78,7 +80,7 @@ function withoutSideEffects(call: HookCall): HookCall | undefined {
   return { ...call, review: { ...review, request: { ...request, dryRun: true, options } } }
 }
 
-function forwardOf(
+function getForward(
   text: string,
   hooks: readonly GivenHook[],
 ): [service: string, address: { host: string; port: number }] {

@@ -1,5 +1,5 @@
 import type { Format, Io } from '#cli/common/io.ts'
-import type { Secrecy } from './secrecy.ts'
+import type { SecretMasker } from './secret-masker.ts'
 
 /** The command line of `simulate`, as it was typed. */
 export interface SimulateOptions {
@@ -48,5 +48,5 @@ export interface SimulateSession {
   options: SimulateOptions
   /** Who answered, and where that differs from a cluster. Printed with the result. */
   notes: Set<string>
-  secrecy: Secrecy
+  masker: SecretMasker
 }

@@ -4,7 +4,10 @@ import type { JsonValue } from '#shared/json.ts'
 import { isSecretPath, type PublicTexts } from './mask.ts'
 
 /** What a request shows that was not read from a Secret, even if a Secret has the same value. */
-export function publicTextsOf({ request, result }: Simulation, isSecret: boolean): PublicTexts {
+export function collectPublicTexts(
+  { request, result }: Simulation,
+  isSecret: boolean,
+): PublicTexts {
   const { namespace = '', resource } = request
   const object = request.object ?? result.oldObject ?? request.patch?.body
   const name = request.name || nameOf(request.object)

@@ -5,9 +5,9 @@ import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import { parseLeniently, withoutByteOrderMark } from '#shared/apiserver/webhooks/go-json.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
-import { yamlText } from './data.ts'
+import { formatYaml } from './data.ts'
 import { RECORDING_HEADER } from './paths.ts'
-import type { Secrecy } from './secrecy.ts'
+import type { SecretMasker } from './secret-masker.ts'
 
 type Answered = Extract<HookReply, { type: 'response' }>
 
@@ -15,7 +15,7 @@ type Answered = Extract<HookReply, { type: 'response' }>
 const HEADERS = ['content-type', 'location', 'retry-after']
 
 /** An answers file that makes every webhook answer as it did. */
-export function recordingOf(simulations: readonly Simulation[], secrecy: Secrecy): string {
+export function formatRecording(simulations: readonly Simulation[], masker: SecretMasker): string {
   const scripts = new Map<string, ScriptedAnswer[]>()
   // Answers are used in turn, and controllers act only after all manifests are submitted.
   const played = [
@@ -23,35 +23,37 @@ export function recordingOf(simulations: readonly Simulation[], secrecy: Secrecy
     ...simulations.filter(({ owner }) => owner),
   ]
   for (const simulation of played) {
-    const mask = secrecy.maskFor(simulation)
+    const mask = masker.maskFor(simulation)
     for (const { call, reply } of simulation.result.steps.flatMap(
       (step) => step.call?.exchanges ?? [],
     )) {
       if (reply.type === 'unknown') continue
       const script = scripts.get(call.webhook) ?? []
-      script.push(mask.answer(withFields(answerOf(call, reply), { touch: reply.concurrentChange })))
+      script.push(
+        mask.answer(withFields(getAnswer(call, reply), { touch: reply.concurrentChange })),
+      )
       scripts.set(call.webhook, script)
     }
   }
-  return RECORDING_HEADER + yamlText(Object.fromEntries(scripts))
+  return RECORDING_HEADER + formatYaml(Object.fromEntries(scripts))
 }
 
-function answerOf(call: HookCall, reply: Exclude<HookReply, { type: 'unknown' }>): ScriptedAnswer {
+function getAnswer(call: HookCall, reply: Exclude<HookReply, { type: 'unknown' }>): ScriptedAnswer {
   if (reply.type === 'timeout') return { hang: true }
   const answer =
     reply.type === 'failure'
       ? { error: reply.message }
-      : (reviewAnswer(call, reply) ?? httpAnswer(reply))
+      : (recordReviewResponse(call, reply) ?? recordHttpResponse(reply))
   return withFields(answer, { delaySeconds: Math.round(reply.ms) / 1000 || undefined })
 }
 
-function httpAnswer({ status, headers, body }: Answered): ScriptedAnswer {
+function recordHttpResponse({ status, headers, body }: Answered): ScriptedAnswer {
   const kept = Object.entries(headers).filter(([name]) => HEADERS.includes(name))
   return { http: { status, headers: Object.fromEntries(kept), body } }
 }
 
 /** Leaves out what echoes the request, since its uid will be another. Undefined if this is no review. */
-function reviewAnswer({ review }: HookCall, reply: Answered): ScriptedAnswer | undefined {
+function recordReviewResponse({ review }: HookCall, reply: Answered): ScriptedAnswer | undefined {
   const parsed = parseLeniently(withoutByteOrderMark(reply.body))
   const {
     apiVersion = null,
@@ -80,14 +82,14 @@ function reviewAnswer({ review }: HookCall, reply: Answered): ScriptedAnswer | u
       warnings,
       auditAnnotations,
       patchType,
-      ...(typeof patch === 'string' ? { patchType: patchType ?? null, ...patchOf(patch) } : {}),
+      ...(typeof patch === 'string' ? { patchType: patchType ?? null, ...getPatch(patch) } : {}),
       extra: nonEmpty(withFields(extra, { patch: typeof patch === 'string' ? undefined : patch })),
     },
   )
 }
 
 /** As text, which keeps the form of its numbers. */
-function patchOf(base64: string): ScriptedAnswer {
+function getPatch(base64: string): ScriptedAnswer {
   const bytes = fromBase64(base64)
   return bytes === undefined ? { patchBase64: base64 } : { patch: new TextDecoder().decode(bytes) }
 }

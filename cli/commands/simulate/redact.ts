@@ -10,74 +10,74 @@ import type { Simulation } from '#shared/apiserver/types.ts'
 import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { HIDDEN, type Mask } from './mask.ts'
-import type { Secrecy } from './secrecy.ts'
+import type { SecretMasker } from './secret-masker.ts'
 
 /** With any other outcome, a step's reason quotes a message or an error. */
 const IN_OWN_WORDS: readonly StepOutcome[] = ['skipped', 'passed', 'changed', 'unknown']
 
 /** A simulation as every output gets it: without tokens, Secret values and what went over the wire. */
-export function redacted(simulation: Simulation, secrecy: Secrecy): Simulation {
-  const mask = secrecy.maskFor(simulation)
+export function redact(simulation: Simulation, masker: SecretMasker): Simulation {
+  const mask = masker.maskFor(simulation)
   const { object: sent, stored: _stored, patch: _patch, ...request } = simulation.request
   const { result } = simulation
   const { status, warnings, assumptions, object, oldObject } = result
   const annotations = Object.entries(result.auditAnnotations).map(([key, value]) => [
     key,
-    shownAnnotation(key, value, mask),
+    redactAnnotation(key, value, mask),
   ])
   return {
     ...simulation,
     request: {
       ...request,
       operation: admittedAs(simulation.request),
-      object: sent && shownObject(sent, mask),
+      object: sent && redactObject(sent, mask),
     },
     result: {
       ...result,
       status: mask.texts(status),
       warnings: warnings.map(mask.text),
       assumptions: assumptions.map(mask.ownText),
-      oldObject: oldObject && shownObject(oldObject, mask),
-      object: object && shownObject(object, mask),
+      oldObject: oldObject && redactObject(oldObject, mask),
+      object: object && redactObject(object, mask),
       auditAnnotations: Object.fromEntries(annotations),
       steps: result.steps.map((step) =>
-        shownStep(step, mask, mask.isSecret || secrecy.paramsOf(step).length > 0),
+        redactStep(step, mask, mask.isSecret || masker.paramsOf(step).length > 0),
       ),
     },
   }
 }
 
-function shownAnnotation(key: string, value: string, mask: Mask): string {
+function redactAnnotation(key: string, value: string, mask: Mask): string {
   if (mask.isSecret && key.startsWith('patch.webhook.')) return HIDDEN
   const namesWebhook = /^(mutation|failed-open\.\w+)\.webhook\.admission\.k8s\.io\//.test(key)
   return namesWebhook ? value : mask.text(value)
 }
 
 /** Like kubectl, leaves out the managed fields. */
-function shownObject(object: JsonObject, mask: Mask): JsonObject {
+function redactObject(object: JsonObject, mask: Mask): JsonObject {
   const isManaged = fieldAt(object, 'metadata', 'managedFields') !== undefined
   return objectAt(
     mask.value(isManaged ? withMetadata(object, { managedFields: undefined }) : object),
   )
 }
 
-function shownStep(step: TraceStep, mask: Mask, readsSecret: boolean): TraceStep {
+function redactStep(step: TraceStep, mask: Mask, readsSecret: boolean): TraceStep {
   const { reason, warnings, changes, expressions, call } = step
   return {
     ...step,
     reason: IN_OWN_WORDS.includes(step.outcome) ? mask.ownText(reason) : mask.text(reason),
     ...(warnings && { warnings: warnings.map(mask.text) }),
-    ...(changes && { changes: changes.map((change) => shownChange(change, mask)) }),
+    ...(changes && { changes: changes.map((change) => redactChange(change, mask)) }),
     ...(expressions && {
-      expressions: expressions.map((each) => shownExpression(each, mask, readsSecret)),
+      expressions: expressions.map((each) => redactExpression(each, mask, readsSecret)),
     }),
     ...(call && {
-      call: { ...call, exchanges: call.exchanges.map((each) => shownExchange(each, mask)) },
+      call: { ...call, exchanges: call.exchanges.map((each) => redactExchange(each, mask)) },
     }),
   }
 }
 
-function shownChange({ path, before, after }: ObjectChange, mask: Mask): ObjectChange {
+function redactChange({ path, before, after }: ObjectChange, mask: Mask): ObjectChange {
   return {
     path,
     ...(before !== undefined && { before: mask.value(before, path) }),
@@ -86,7 +86,7 @@ function shownChange({ path, before, after }: ObjectChange, mask: Mask): ObjectC
 }
 
 /** An expression can cut or recode a Secret's value, so that no search would find it. */
-function shownExpression(
+function redactExpression(
   trace: ExpressionTrace,
   mask: Mask,
   readsSecret: boolean,
@@ -101,7 +101,7 @@ function shownExpression(
   }
 }
 
-function shownExchange(
+function redactExchange(
   { call: { review: _, ...call }, reply }: { call: HookCall; reply: HookReply },
   mask: Mask,
 ) {

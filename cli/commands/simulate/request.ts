@@ -13,7 +13,7 @@ import type { SimulateOptions } from './options.ts'
 const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
 
 /** How the manifests are to be sent. Throws `CONFIG_INVALID` for options that contradict each other. */
-export async function requestSettings(
+export async function readRequestSettings(
   io: Io,
   options: SimulateOptions,
 ): Promise<Omit<SimulationInput, 'manifests' | 'cluster'>> {
@@ -27,12 +27,12 @@ export async function requestSettings(
   return {
     ...settingsFrom({ ...options, operation, patch, body }),
     isCollection: options.all,
-    timeoutMs: timeoutOf(options),
+    timeoutMs: getTimeout(options),
   }
 }
 
 /** Like kubectl, takes a bare number for seconds and 0 for no limit. */
-function timeoutOf({ timeout = '0' }: SimulateOptions): number | undefined {
+function getTimeout({ timeout = '0' }: SimulateOptions): number | undefined {
   const ms = parseDuration(/^[\d.]+$/.test(timeout) ? `${timeout}s` : timeout)
   if (ms !== undefined || /^0s?$/.test(timeout)) return ms
   throw badInput(`--timeout ${timeout}: expected a duration such as 10s or 500ms`)

@@ -8,50 +8,50 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { createScriptedClient, type ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
 import type { ClusterState } from '#shared/apiserver/context.ts'
-import { overallVerdict, simulationData } from '#shared/apiserver/display/data.ts'
+import { getOverallVerdict, toSimulationData } from '#shared/apiserver/display/data.ts'
 import { simulate } from '#shared/apiserver/input/simulate.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { minorOf, versionNotes } from '../webhooks/version.ts'
-import { jsonText, yamlText } from './data.ts'
+import { formatYaml, jsonText } from './data.ts'
 import { readGiven } from './files.ts'
-import { hooksAmong, ownRoute } from './hooks.ts'
-import { type WebhookNetwork, webhookNetwork } from './network.ts'
+import { findHooks, parseOwnRoute } from './hooks.ts'
+import { createWebhookNetwork, type WebhookNetwork } from './network.ts'
 import type { SimulateOptions, SimulateSession } from './options.ts'
 import { startFunctions } from './own/functions.ts'
 import { withoutImagePolicies, withPolicyPlaces } from './own/policies.ts'
 import { readProject, type SimulatedProject } from './own/project.ts'
-import { recordingOf } from './record.ts'
-import { redacted } from './redact.ts'
-import { requestSettings } from './request.ts'
+import { formatRecording } from './record.ts'
+import { redact } from './redact.ts'
+import { readRequestSettings } from './request.ts'
 import { readScripts } from './scripts.ts'
-import { Secrecy } from './secrecy.ts'
-import { simulationText } from './text/report.ts'
+import { SecretMasker } from './secret-masker.ts'
+import { formatSimulation } from './text/report.ts'
 import { printable } from './text/sheet.ts'
 
 const EXIT_CODES = { admitted: 0, refused: 1, undecided: 2 } as const
 
 export async function runSimulation(io: Io, options: SimulateOptions): Promise<ExitCode> {
-  const session: SimulateSession = { io, options, notes: new Set(), secrecy: new Secrecy() }
+  const session: SimulateSession = { io, options, notes: new Set(), masker: new SecretMasker() }
   try {
     const { simulations, errors, unsubmitted } = await play(session)
     // An unknown kind may be due to a CRD that was refused, so refusals are still shown.
-    const verdict = overallVerdict(simulations)
+    const verdict = getOverallVerdict(simulations)
     if (errors.length === 0 || verdict === 'refused')
       await report(simulations, unsubmitted, session)
     throwIfErrors(errors)
     return EXIT_CODES[verdict]
   } catch (thrown) {
-    throw thrown instanceof AdmissionError ? shownError(thrown, session.secrecy) : thrown
+    throw thrown instanceof AdmissionError ? redactError(thrown, session.masker) : thrown
   }
 }
 
 async function play(session: SimulateSession) {
-  const { io, options, notes, secrecy } = session
+  const { io, options, notes, masker } = session
   const { given, inputs, unsubmitted } = await readGiven(io, options, notes)
-  secrecy.learn(Object.values(given).flat())
-  const settings = await requestSettings(io, options)
+  masker.learn(Object.values(given).flat())
+  const settings = await readRequestSettings(io, options)
   const project = await readProject([...given.cluster, ...given.manifests], session)
   await protectInputs(options, inputs, project)
   const version = options.kubernetes ?? project?.cluster.kubernetes
@@ -59,9 +59,9 @@ async function play(session: SimulateSession) {
   for (const note of versionNotes(version)) notes.add(note)
   const { manifests, old, cluster: held } = withoutImagePolicies(given)
   const cluster = [...held, ...(project?.configurations ?? [])]
-  const hooks = hooksAmong([...cluster, ...old, ...manifests])
+  const hooks = findHooks([...cluster, ...old, ...manifests])
   const scripts = await readScripts(io, options, hooks)
-  const network = await webhookNetwork(options, hooks, notes)
+  const network = await createWebhookNetwork(options, hooks, notes)
   const own = project && (await startFunctions(project, session))
   if (cluster.length === 0 && manifests.length === 1)
     notes.add(
@@ -113,7 +113,7 @@ function createWebhookClient(
   const rest = createScriptedClient({ '*': others }, network.answer)
   return createScriptedClient(named, (call) => {
     if (network.isForwarded(call)) return network.answer(call)
-    return own && ownRoute(call.url) ? own(call) : rest(call)
+    return own && parseOwnRoute(call.url) ? own(call) : rest(call)
   })
 }
 
@@ -133,22 +133,24 @@ async function report(
   unsubmitted: number,
   session: SimulateSession,
 ): Promise<void> {
-  const { io, options, secrecy } = session
+  const { io, options, masker } = session
   const { output, html, record, verbose = false, complete: isComplete = false } = options
   const notes = [...session.notes]
-  const shown = simulations.map((each) => redacted(each, secrecy))
+  const shown = simulations.map((each) => redact(each, masker))
   await writeWhole([
-    ...(html === undefined ? [] : [{ file: html, content: await pageOf(shown, notes) }]),
-    ...(record === undefined ? [] : [{ file: record, content: recordingOf(simulations, secrecy) }]),
+    ...(html === undefined ? [] : [{ file: html, content: await renderPage(shown, notes) }]),
+    ...(record === undefined
+      ? []
+      : [{ file: record, content: formatRecording(simulations, masker) }]),
   ])
   const printed =
     output === 'text'
-      ? simulationText(shown, notes, { ...io, verbose, unsubmitted, isComplete })
-      : (output === 'json' ? jsonText : yamlText)(simulationData(shown, notes))
+      ? formatSimulation(shown, notes, { ...io, verbose, unsubmitted, isComplete })
+      : (output === 'json' ? jsonText : formatYaml)(toSimulationData(shown, notes))
   io.out(escapeOutput(io, printed))
 }
 
-async function pageOf(
+async function renderPage(
   simulations: readonly Simulation[],
   notes: readonly string[],
 ): Promise<string> {
@@ -162,8 +164,11 @@ async function pageOf(
 }
 
 /** Messages about bad input quote it. */
-function shownError({ code, message, errors }: AdmissionError, secrecy: Secrecy): AdmissionError {
-  const mask = secrecy.maskOfAll()
+function redactError(
+  { code, message, errors }: AdmissionError,
+  masker: SecretMasker,
+): AdmissionError {
+  const mask = masker.maskOfAll()
   const shown = (text: string) => printable(mask.ownText(text))
   return new AdmissionError(code, printable(message), {
     errors: errors.map((error) => ({ path: printable(error.path), message: shown(error.message) })),

@@ -9,7 +9,7 @@ const MAX_NAMED = 3
  * The objects of path arguments that may have been meant for `-f`. A shell turns `-f *.yaml` into
  * one `-f` and many paths, so only the content can tell: what a cluster printed has a uid.
  */
-export function unsubmittedAmong(objects: readonly InputObject[]): InputObject[] {
+export function findUnsubmitted(objects: readonly InputObject[]): InputObject[] {
   return objects.filter(
     (each) => !stringAt(each.object, 'metadata', 'uid') && !configuresAdmission(each),
   )
@@ -22,7 +22,7 @@ function configuresAdmission(input: InputObject): boolean {
   )
 }
 
-export function unsubmittedNote(objects: readonly InputObject[]): string {
+export function describeUnsubmitted(objects: readonly InputObject[]): string {
   const named = objects
     .slice(0, MAX_NAMED)
     .map(({ object, locate }) => `${object.kind} ${nameOf(object)} (${locate?.('').file})`)

@@ -1,5 +1,5 @@
-import { escapeHtml, html, type Markup } from '#shared/apiserver/display/page/html.ts'
-import { masthead } from '#shared/apiserver/display/page/masthead.ts'
+import { renderMasthead } from '#shared/reports/html/masthead.ts'
+import { escapeHtml, html, type Markup } from '#shared/reports/html/template.ts'
 import { OPTION_CHOICES, OPTION_DEFAULTS } from './engine/options.ts'
 import { EXAMPLE_GROUPS } from './examples/all.ts'
 import {
@@ -41,7 +41,7 @@ const SHARING = html`<dialog id="sharing" aria-labelledby="sharing-title">
 /** The body of the page, before its script has run. `licences` are those of the bundled libraries. */
 export function playgroundLayout(state: PlaygroundState, licences: readonly string[]): Markup {
   const whole = (text: string): Markup => ({ html: escapeHtml(text) })
-  return html`${masthead('playground', toolbar())}
+  return html`${renderMasthead('playground', toolbar())}
     <main class="playground">
       <section id="inputs" aria-label="Input" data-state="${whole(JSON.stringify(state))}">
         ${requestPanel()}${editorPanel('cluster')}${editorPanel('answers')}

@@ -1,8 +1,8 @@
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
-import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
 import type { InputError, InputPlace } from '#shared/apiserver/source.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
+import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
 import { card, headlineOf, reportView, worstOf } from '../trace/report.ts'
 import { costOf, valueView } from '../trace/step.ts'
 import { FIELD_LABELS, isField, isPane } from './state.ts'
@@ -35,14 +35,14 @@ export function outcomeOf(result: PlaygroundResult): PlaygroundOutcome {
     ...notes.map((note) => ({ ...note, severity: 'warning' as const })),
   ].slice(0, MAX_SHOWN_ITEMS)
   if (errors.length > 0) {
-    const list = listOf('notes', errors, findingView)
+    const list = renderList('notes', errors, findingView)
     return { ...withoutVerdict(`${counted(errors.length, 'fault')} in the input`, list), findings }
   }
   if (simulations.length === 0) {
     const advice = html`<p>Paste a manifest into <b>Object</b>, or choose an example.</p>`
     return { ...withoutVerdict('Nothing to admit yet', advice, 'skipped'), findings }
   }
-  const remarks = card('Notes', 'about the input', listOf('notes warned', notes, findingView))
+  const remarks = card('Notes', 'about the input', renderList('notes warned', notes, findingView))
   const page = reportView(simulations, placeButton, html`${remarks}${valuesCard(simulations)}`)
   return { headline: headlineOf(simulations), html: page.html, findings }
 }
@@ -64,7 +64,7 @@ function valuesCard(simulations: readonly Simulation[]): Markup | undefined {
   const rows = shown.result.steps.flatMap((step) =>
     (step.expressions ?? []).map((trace) => ({ step, trace })),
   )
-  const list = listOf(
+  const list = renderList(
     'values expressions',
     rows,
     ({ step, trace }) => html`<span>

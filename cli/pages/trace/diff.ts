@@ -1,6 +1,6 @@
 import type { ObjectDiffLine } from '#shared/apiserver/display/diff.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
+import { html, type Markup } from '#shared/reports/html/template.ts'
 import { runsOf } from './runs.ts'
 
 /** Lines of one diff on a page: a large Pod has a few hundred. */

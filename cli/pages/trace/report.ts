@@ -1,9 +1,9 @@
-import { objectDiff } from '#shared/apiserver/display/diff.ts'
-import { mostTelling } from '#shared/apiserver/display/focus.ts'
+import { diffObjects } from '#shared/apiserver/display/diff.ts'
+import { pickMostRelevant } from '#shared/apiserver/display/focus.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/apiserver/types.ts'
+import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
 import { diffView } from './diff.ts'
 import { costOf, durationText, type PlaceView } from './step.ts'
 import { timelineView } from './timeline.ts'
@@ -25,7 +25,7 @@ export function reportView(
 ): Markup {
   const candidates = worstOf(simulations)
   const isRefused = candidates[0]?.result.verdict === 'refused'
-  const [worst] = isRefused ? candidates : mostTelling(candidates)
+  const [worst] = isRefused ? candidates : pickMostRelevant(candidates)
   if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
   const verdict = verdictView(headlineOf(simulations), worst, placeView)
   if (simulations.length === 1) return html`${verdict}${remarks}${sectionsOf(worst, placeView)}`
@@ -94,8 +94,8 @@ function verdictView(
   return html`<section class="verdict ${verdict}">
     <header><h2>${headline}</h2><p>${title}</p>${ownerNote(owner)}</header>
     ${status.message && html`<pre class="message">${status.message}</pre>`}
-    ${listOf('causes', causesOf(result), causeView)}
-    ${listOf('figures', figures.filter(Boolean), (text) => text)}
+    ${renderList('causes', causesOf(result), causeView)}
+    ${renderList('figures', figures.filter(Boolean), (text) => text)}
   </section>`
 }
 
@@ -121,11 +121,11 @@ function sectionsOf(simulation: Simulation, placeView: PlaceView): Markup {
   const annotationView = ([key, value]: [string, string]) =>
     html`<p class="caption"><code>${key}</code></p><pre>${value}</pre>`
   return html`
-    ${card('Warnings', 'as the client gets them', listOf('notes warned', result.warnings, String))}
+    ${card('Warnings', 'as the client gets them', renderList('notes warned', result.warnings, String))}
     ${card('Timeline', 'open a step for its reasons and changes', timelineView(result, placeView))}
-    ${card('Assumptions', 'where the input is silent', listOf('notes unknown', result.assumptions, String))}
+    ${card('Assumptions', 'where the input is silent', renderList('notes unknown', result.assumptions, String))}
     ${objectCard(simulation)}
-    ${card('Audit annotations', `${annotations.length}`, listOf('boxes', annotations, annotationView), false)}`
+    ${card('Audit annotations', `${annotations.length}`, renderList('boxes', annotations, annotationView), false)}`
 }
 
 function objectCard({ request, result }: Simulation): Markup | undefined {
@@ -133,7 +133,7 @@ function objectCard({ request, result }: Simulation): Markup | undefined {
   if (object === null) return undefined
   const title = verdict === 'refused' ? 'Object when it was refused' : 'Final object'
   const note = `compared with ${oldObject ? 'the stored one' : 'what was sent'}`
-  return card(title, note, diffView(objectDiff(oldObject ?? request.object ?? null, object)))
+  return card(title, note, diffView(diffObjects(oldObject ?? request.object ?? null, object)))
 }
 
 /** A section that can be closed. Undefined if it has no body. */

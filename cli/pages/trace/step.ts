@@ -1,9 +1,9 @@
-import { valueDiff } from '#shared/apiserver/display/diff.ts'
+import { diffValues } from '#shared/apiserver/display/diff.ts'
 import { numberText } from '#shared/apiserver/display/numbers.ts'
-import { html, listOf, type Markup } from '#shared/apiserver/display/page/html.ts'
 import type { InputPlace } from '#shared/apiserver/source.ts'
 import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/apiserver/trace.ts'
 import type { HookReply } from '#shared/apiserver/webhook-client.ts'
+import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
 import { diffView } from './diff.ts'
 
 /** Shows a place in the input: as text in a trace, as a way into the editor in the playground. */
@@ -25,9 +25,9 @@ export function stepDetails(step: TraceStep, placeView: PlaceView): Markup {
     <dl class="facts">
       ${Object.entries(facts).map(([term, fact]) => fact && html`<div><dt>${term}</dt><dd>${fact}</dd></div>`)}
     </dl>
-    ${listOf('notes warned', step.warnings, (text) => text)}
-    ${listOf('boxes expressions', step.expressions, (each) => expressionView(each, placeView))}
-    ${listOf('boxes changes', step.changes, changeView)}
+    ${renderList('notes warned', step.warnings, (text) => text)}
+    ${renderList('boxes expressions', step.expressions, (each) => expressionView(each, placeView))}
+    ${renderList('boxes changes', step.changes, changeView)}
   </div>`
 }
 
@@ -53,7 +53,7 @@ export function valueView({ value, error }: ExpressionTrace): Markup {
 }
 
 function changeView({ path, before, after }: ObjectChange): Markup {
-  return html`<p class="caption"><code>${path}</code></p>${diffView(valueDiff(before, after))}`
+  return html`<p class="caption"><code>${path}</code></p>${diffView(diffValues(before, after))}`
 }
 
 /** The CEL cost of these steps; undefined if they evaluated nothing. */

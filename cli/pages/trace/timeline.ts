@@ -1,7 +1,7 @@
 import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
-import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
+import { html, type Markup } from '#shared/reports/html/template.ts'
 import { runsOf } from './runs.ts'
 import { costOf, durationText, type PlaceView, stepDetails } from './step.ts'
 

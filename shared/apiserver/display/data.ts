@@ -4,13 +4,13 @@ import type { TraceStep } from '../trace.ts'
 import type { ChainResult, Simulation } from '../types.ts'
 
 /** The worst verdict of all requests. */
-export function overallVerdict(simulations: readonly Simulation[]): ChainResult['verdict'] {
+export function getOverallVerdict(simulations: readonly Simulation[]): ChainResult['verdict'] {
   const verdicts = simulations.map(({ result }) => result.verdict)
   return (['refused', 'undecided'] as const).find((each) => verdicts.includes(each)) ?? 'admitted'
 }
 
 /** What `--output json` and `--output yaml` print. */
-export function simulationData(simulations: readonly Simulation[], notes: readonly string[]) {
+export function toSimulationData(simulations: readonly Simulation[], notes: readonly string[]) {
   const requests = simulations.map(({ title, owner, request, result }) => {
     const { resource, subresource, namespace, user, dryRun } = request
     return {
@@ -26,7 +26,7 @@ export function simulationData(simulations: readonly Simulation[], notes: readon
       steps: result.steps.map(stepData),
     }
   })
-  return { verdict: overallVerdict(simulations), requests, notes }
+  return { verdict: getOverallVerdict(simulations), requests, notes }
 }
 
 function stepData({ call, ...step }: TraceStep) {

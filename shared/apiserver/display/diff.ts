@@ -25,12 +25,12 @@ const LEADING_KEYS = ['apiVersion', 'kind', 'name', 'namespace', 'metadata']
  * Both objects in full, as YAML. Values are compared rather than lines, so the order of keys does
  * not count and no search for the shortest edit is needed.
  */
-export function objectDiff(before: JsonObject | null, after: JsonObject | null): ObjectDiffLine[] {
-  return valueDiff(before ?? undefined, after ?? undefined)
+export function diffObjects(before: JsonObject | null, after: JsonObject | null): ObjectDiffLine[] {
+  return diffValues(before ?? undefined, after ?? undefined)
 }
 
-/** Like `objectDiff`, for any two values. Undefined stands for one that is absent. */
-export function valueDiff(before: Side, after: Side): ObjectDiffLine[] {
+/** Like `diffObjects`, for any two values. Undefined stands for one that is absent. */
+export function diffValues(before: Side, after: Side): ObjectDiffLine[] {
   const lines: ObjectDiffLine[] = []
   addValue(lines, before, after, { indent: '' })
   return lines
@@ -45,9 +45,9 @@ interface Slot {
 function addValue(lines: ObjectDiffLine[], before: Side, after: Side, slot: Slot): void {
   const value = before === undefined ? after : before
   if (value === undefined) return
-  const inline = inlineText(value)
+  const inline = formatInline(value)
   if (before !== undefined && after !== undefined) {
-    if (inline !== inlineText(after) || Array.isArray(before) !== Array.isArray(after)) {
+    if (inline !== formatInline(after) || Array.isArray(before) !== Array.isArray(after)) {
       addValue(lines, before, undefined, slot)
       addValue(lines, undefined, after, slot)
       return
@@ -55,7 +55,7 @@ function addValue(lines: ObjectDiffLine[], before: Side, after: Side, slot: Slot
   }
   const sign = before === undefined ? '+' : after === undefined ? '-' : ' '
   const { indent, key } = slot
-  const words = [key === undefined ? '' : `${stringText(key)}:`, inline].filter(Boolean)
+  const words = [key === undefined ? '' : `${formatString(key)}:`, inline].filter(Boolean)
   if (words.length > 0) lines.push({ sign, text: indent + words.join(' ') })
   if (Array.isArray(value)) addItems(lines, itemsOf(before), itemsOf(after), indent)
   else if (isJsonObject(value)) {
@@ -89,7 +89,7 @@ function addItems(
   after: JsonValue[],
   indent: string,
 ): void {
-  for (const [old, now] of pairsOf(before, after)) {
+  for (const [old, now] of getPairs(before, after)) {
     const start = lines.length
     addValue(lines, old, now, { indent: `${indent}  ` })
     addDash(lines, start, indent)
@@ -113,7 +113,7 @@ function addDash(lines: ObjectDiffLine[], start: number, indent: string): void {
 }
 
 /** Pairs items in one pass: by name, by value, and those without either partner by position. */
-function* pairsOf(before: JsonValue[], after: JsonValue[]): Generator<[Side, Side]> {
+function* getPairs(before: JsonValue[], after: JsonValue[]): Generator<[Side, Side]> {
   const isOneSided = before.length === 0 || after.length === 0
   const identity = (item: JsonValue) => stringAt(item, 'name') || canonicalJson(item)
   const [oldIds, newIds] = isOneSided ? [[], []] : [before.map(identity), after.map(identity)]
@@ -132,14 +132,14 @@ function* pairsOf(before: JsonValue[], after: JsonValue[]): Generator<[Side, Sid
 }
 
 /** Undefined for a map or list that takes lines of its own. */
-function inlineText(value: JsonValue): string | undefined {
-  if (typeof value === 'string') return stringText(value)
+function formatInline(value: JsonValue): string | undefined {
+  if (typeof value === 'string') return formatString(value)
   const isFilled = itemsOf(value).length > 0 || Object.keys(membersOf(value)).length > 0
   return isFilled ? undefined : stringifyJson(value)
 }
 
 /** Quoted where kubectl would read something else. Nothing in it can steer a terminal. */
-function stringText(text: string): string {
+function formatString(text: string): string {
   const isPlain = /^(--)?[\w/][\w ./:@=+-]*$/.test(text) && !/: |[: ]$/.test(text)
   if (isPlain && resolve(Object.assign(new Scalar(text), { source: text })) === text) return text
   return JSON.stringify(text).replace(

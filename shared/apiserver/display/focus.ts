@@ -2,7 +2,7 @@ import type { StepOutcome } from '../trace.ts'
 import type { Simulation } from '../types.ts'
 
 /** The requests that a webhook or policy acted on; else those that met one; else those submitted. */
-export function mostTelling(simulations: readonly Simulation[]): Simulation[] {
+export function pickMostRelevant(simulations: readonly Simulation[]): Simulation[] {
   const beyond = (...quiet: StepOutcome[]) =>
     simulations.filter(({ result }) =>
       result.steps.some(

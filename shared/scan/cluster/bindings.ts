@@ -3,15 +3,15 @@ import { nameOf, stringAt } from '../../apiserver/fields.ts'
 import { type BoundPolicy, bindPolicies } from '../../apiserver/policies/bind.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { JsonObject } from '../../json.ts'
-import type { ScanRemarks } from '../remarks.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { GivenObject } from './gather.ts'
-import { BINDING, isAdmissionRule, kindOf, POLICY } from './kinds.ts'
+import { BINDING, getKind, isAdmissionRule, POLICY } from './kinds.ts'
 
 /** A policy under one binding, or under none. */
 export interface PolicyInForce {
   policy: BoundPolicy
   /** Why it cannot be decided for any object that it matches. */
-  doubt?: string
+  unknownReason?: string
 }
 
 /**
@@ -21,10 +21,10 @@ export interface PolicyInForce {
 export function applyPolicies(
   { usable, given }: { usable: readonly InputObject[]; given: readonly GivenObject[] },
   cluster: ClusterState,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): PolicyInForce[] {
   const of = <Each extends InputObject>(all: readonly Each[], kind: string) =>
-    all.filter((each) => kindOf(each) === kind && isAdmissionRule(each))
+    all.filter((each) => getKind(each) === kind && isAdmissionRule(each))
   const { policies, orphans } = bindPolicies(of(usable, POLICY), of(usable, BINDING), cluster)
   const sources = new Map(of(given, POLICY).map(({ object, from }) => [nameOf(object), from]))
   const bound = new Set(
@@ -32,7 +32,7 @@ export function applyPolicies(
   )
   for (const { name, policyName, place } of orphans) {
     if (sources.has(policyName)) continue
-    remarks.notice('unused-policy', `binding ${name} has no policy, and so no effect`, place)
+    diagnostics.notice('unused-policy', `binding ${name} has no policy, and so no effect`, place)
   }
   return policies.flatMap((policy) => {
     const { name, bindings, place } = policy
@@ -41,7 +41,7 @@ export function applyPolicies(
     if (bound.has(name)) return [withoutParams(policy, 'its binding cannot be used')]
     if (sources.get(name) === 'libraries') return [denying(policy, given, cluster)]
     if (cluster.isComplete) return [{ policy }]
-    remarks.notice(
+    diagnostics.notice(
       'assumed',
       'a policy without a binding denies; a cluster ignores it until it is bound',
       place,
@@ -60,7 +60,7 @@ function denying(
   const { kind } = resource.kind.gvk
   const all = cluster.list(resource.gvr)
   const from = (source: GivenObject['from']) => {
-    const ofKind = given.filter((each) => each.from === source && kindOf(each) === kind)
+    const ofKind = given.filter((each) => each.from === source && getKind(each) === kind)
     const names = new Set(ofKind.map(({ object }) => nameOf(object)))
     return all.filter((each) => names.has(nameOf(each)))
   }
@@ -68,15 +68,15 @@ function denying(
   const choices = [from('policies'), resource.kind.custom ? from('files') : [], from('libraries')]
   const [params, ...others] = choices.find((each) => each.length > 0) ?? []
   if (params === undefined || others.length > 0) {
-    const doubt = `no binding says which ${kind} holds its params; give a binding, or exactly one ${kind} with --policies`
-    return withoutParams(policy, doubt)
+    const unknownReason = `no binding says which ${kind} holds its params; give a binding, or exactly one ${kind} with --policies`
+    return withoutParams(policy, unknownReason)
   }
   const paramRef = { name: nameOf(params), namespace: stringAt(params, 'metadata', 'namespace') }
   return { policy: withBinding(policy, paramRef) }
 }
 
-function withoutParams(policy: BoundPolicy, doubt: string): PolicyInForce {
-  return { policy: withBinding(policy), doubt }
+function withoutParams(policy: BoundPolicy, unknownReason: string): PolicyInForce {
+  return { policy: withBinding(policy), unknownReason }
 }
 
 function withBinding(policy: BoundPolicy, paramRef?: JsonObject): BoundPolicy {

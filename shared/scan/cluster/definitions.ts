@@ -2,18 +2,18 @@ import { groupVersionOf } from '../../apiserver/api-version.ts'
 import { stringAt } from '../../apiserver/fields.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { JsonObject } from '../../json.ts'
-import type { ScanRemarks } from '../remarks.ts'
-import { paramKindsOf } from './gather.ts'
-import { DEFINITION, isAdmissionRule, isCustomGroup, kindOf } from './kinds.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
+import { getParamKinds } from './gather.ts'
+import { DEFINITION, getKind, isAdmissionRule, isCustomGroup } from './kinds.ts'
 
 /** Stand-ins for the CRDs of params that were given without one, as libraries often are. */
-export function assumedDefinitions(
+export function assumeDefinitions(
   given: readonly InputObject[],
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): InputObject[] {
-  const definitions = given.filter((each) => kindOf(each) === DEFINITION)
+  const definitions = given.filter((each) => getKind(each) === DEFINITION)
   const known = definitions.length
-  for (const { apiVersion, kind } of paramKindsOf(given.filter(isAdmissionRule))) {
+  for (const { apiVersion, kind } of getParamKinds(given.filter(isAdmissionRule))) {
     const { group } = groupVersionOf(apiVersion)
     const defines = ({ object: { spec } }: InputObject) =>
       stringAt(spec, 'group') === group && stringAt(spec, 'names', 'kind') === kind
@@ -26,8 +26,8 @@ export function assumedDefinitions(
       ({ object }) => stringAt(object, 'metadata', 'namespace') !== '',
     )
     const scope = isNamespaced ? 'Namespaced' : 'Cluster'
-    definitions.push({ object: definitionOf(apiVersion, kind, scope) })
-    remarks.notice(
+    definitions.push({ object: getDefinition(apiVersion, kind, scope) })
+    diagnostics.notice(
       'assumed',
       `the params of kind ${kind} have the scope ${scope} and are stored as written; give their CustomResourceDefinition to be sure`,
     )
@@ -35,7 +35,7 @@ export function assumedDefinitions(
   return definitions.slice(known)
 }
 
-function definitionOf(apiVersion: string, kind: string, scope: string): JsonObject {
+function getDefinition(apiVersion: string, kind: string, scope: string): JsonObject {
   const { group, version } = groupVersionOf(apiVersion)
   const plural = `${kind.toLowerCase()}s`
   const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }

@@ -2,10 +2,10 @@ import { fieldAt, nameOf, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { type JsonObject, stringifyJson } from '../../json.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { readManifests } from '../read/manifests.ts'
-import type { ScanRemarks } from '../remarks.ts'
-import { CLUSTER_KINDS, isAdmissionRule, kindOf, RBAC_KINDS } from './kinds.ts'
+import { CLUSTER_KINDS, getKind, isAdmissionRule, RBAC_KINDS } from './kinds.ts'
 
 /** An object that makes up the cluster, and the part of the input that it is from. */
 export interface GivenObject extends InputObject {
@@ -16,23 +16,26 @@ export interface GivenObject extends InputObject {
 const LOOKUP = /\.(Get|List)\([^,]{0,300},[^,]{0,300}/g
 
 /** Every object of these files. */
-export function objectsIn(files: readonly ScanFile[], remarks: ScanRemarks): InputObject[] {
+export function listObjects(
+  files: readonly ScanFile[],
+  diagnostics: ScanDiagnostics,
+): InputObject[] {
   const objects: InputObject[] = []
   for (const file of files) {
     for (const each of readManifests(file)) {
       if ('object' in each) objects.push(each.input)
-      else remarks.addError(each.message, each.place)
+      else diagnostics.addError(each.message, each.place)
     }
   }
   return objects
 }
 
 /** The cluster's objects. Of the scanned files, only what admission can read is kept in memory. */
-export function gatherCluster(input: ScanInput, remarks: ScanRemarks): GivenObject[] {
+export function gatherCluster(input: ScanInput, diagnostics: ScanDiagnostics): GivenObject[] {
   const held = (['libraries', 'policies'] as const).flatMap((from) =>
-    objectsIn(input[from] ?? [], remarks).map((each) => ({ ...each, from })),
+    listObjects(input[from] ?? [], diagnostics).map((each) => ({ ...each, from })),
   )
-  const known = [...held, ...scannedOf(input.files, CLUSTER_KINDS, () => true)]
+  const known = [...held, ...getScanned(input.files, CLUSTER_KINDS, () => true)]
   return [...known, ...readByPolicies(input.files, known)]
 }
 
@@ -42,22 +45,22 @@ function readByPolicies(
   known: readonly InputObject[],
 ): Iterable<GivenObject> {
   const rules = known.filter(isAdmissionRule)
-  const roles = textOf(rules).includes('authorizer') ? RBAC_KINDS : []
-  const lookups = textOf(known.filter(isImagePolicy)).match(LOOKUP) ?? []
+  const roles = getText(rules).includes('authorizer') ? RBAC_KINDS : []
+  const lookups = getText(known.filter(isImagePolicy)).match(LOOKUP) ?? []
   const hasLookups = lookups.length > 0
-  const kinds = new Set([...roles, ...paramKindsOf(rules).map(({ kind }) => kind)])
+  const kinds = new Set([...roles, ...getParamKinds(rules).map(({ kind }) => kind)])
   if (kinds.size === 0 && !hasLookups) return []
-  const isParam = paramTest(rules)
+  const isParam = createParamTest(rules)
   // A lookup names the plural, which keeps all of the kind but perhaps its last letter.
   const isLookedUp = (kind: string) =>
     lookups.some((call) => call.includes(kind.toLowerCase().slice(0, -1)))
-  return scannedOf(files, hasLookups ? undefined : kinds, (each) => {
-    const kind = kindOf(each)
+  return getScanned(files, hasLookups ? undefined : kinds, (each) => {
+    const kind = getKind(each)
     return !CLUSTER_KINDS.has(kind) && (roles.includes(kind) || isLookedUp(kind) || isParam(each))
   })
 }
 
-function* scannedOf(
+function* getScanned(
   files: readonly ScanFile[],
   kinds: ReadonlySet<string> | undefined,
   isKept: (input: InputObject) => boolean,
@@ -69,12 +72,12 @@ function* scannedOf(
   }
 }
 
-function textOf(policies: readonly InputObject[]): string {
+function getText(policies: readonly InputObject[]): string {
   return stringifyJson(policies.map(({ object }) => object))
 }
 
 /** The `paramKind` of each policy that has one. */
-export function paramKindsOf(rules: readonly InputObject[]) {
+export function getParamKinds(rules: readonly InputObject[]) {
   return rules
     .map(({ object }) => ({
       policy: nameOf(object),
@@ -85,8 +88,8 @@ export function paramKindsOf(rules: readonly InputObject[]) {
 }
 
 /** Tells the objects that a policy may take as its params. */
-export function paramTest(rules: readonly InputObject[]): (input: InputObject) => boolean {
-  const sought = paramKindsOf(rules).flatMap(({ policy, kind }) => {
+export function createParamTest(rules: readonly InputObject[]): (input: InputObject) => boolean {
+  const sought = getParamKinds(rules).flatMap(({ policy, kind }) => {
     const references = rules
       .filter(({ object }) => fieldAt(object, 'spec', 'policyName') === policy)
       .map(({ object }) => objectAt(object, 'spec', 'paramRef'))
@@ -95,6 +98,6 @@ export function paramTest(rules: readonly InputObject[]): (input: InputObject) =
   })
   return (each) =>
     sought.some(
-      ({ kind, name }) => kind === kindOf(each) && (!name || name === nameOf(each.object)),
+      ({ kind, name }) => kind === getKind(each) && (!name || name === nameOf(each.object)),
     )
 }

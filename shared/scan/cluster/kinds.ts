@@ -29,7 +29,7 @@ export const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   'IngressClass',
 ])
 
-export function kindOf({ object }: InputObject): string {
+export function getKind({ object }: InputObject): string {
   return stringAt(object, 'kind')
 }
 
@@ -38,13 +38,13 @@ export function isCustomGroup(group: string): boolean {
   return group.includes('.') && !group.endsWith('.k8s.io')
 }
 
-export function groupOf({ object }: InputObject): string {
+export function getGroup({ object }: InputObject): string {
   return groupVersionOf(stringAt(object, 'apiVersion')).group
 }
 
 /** True for an admission policy or a binding. */
 export function isAdmissionRule(input: InputObject): boolean {
-  return RULE_KINDS.includes(kindOf(input)) && groupOf(input) === ADMISSION_GROUP
+  return RULE_KINDS.includes(getKind(input)) && getGroup(input) === ADMISSION_GROUP
 }
 
 /** True for what a scan applies, and does not judge. */
@@ -55,6 +55,6 @@ export function isRule(input: InputObject): boolean {
 /** `names` are written `Kind` or `Kind.group`, in any case. */
 export function isOfKinds(input: InputObject, names: readonly string[] = []): boolean {
   if (names.length === 0) return false
-  const kind = kindOf(input).toLowerCase()
-  return names.some((name) => [kind, `${kind}.${groupOf(input)}`].includes(name.toLowerCase()))
+  const kind = getKind(input).toLowerCase()
+  return names.some((name) => [kind, `${kind}.${getGroup(input)}`].includes(name.toLowerCase()))
 }

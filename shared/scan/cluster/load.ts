@@ -5,25 +5,25 @@ import { loadUsable } from '../../apiserver/server/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { AdmissionChain } from '../../apiserver/types.ts'
 import { describePolicy } from '../describe.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
 import type { ImageJudge, ScanPorts } from '../ports.ts'
-import type { ScanRemarks } from '../remarks.ts'
 import type { ScanPolicy } from '../report.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
-import { chosenPolicies } from './choice.ts'
-import { assumedDefinitions } from './definitions.ts'
+import { choosePolicies } from './choice.ts'
+import { assumeDefinitions } from './definitions.ts'
 import { type GivenObject, gatherCluster } from './gather.ts'
 import {
-  groupOf,
+  getGroup,
+  getKind,
   isAdmissionRule,
   isCustomGroup,
   isOfKinds,
-  kindOf,
   POLICY,
   RBAC_KINDS,
   WEBHOOK_KINDS,
 } from './kinds.ts'
-import { withoutNamesakes } from './namesakes.ts'
+import { withoutNameConflicts } from './name-conflicts.ts'
 import { isLive } from './reapplied.ts'
 
 /** The cluster that the input of a scan describes. */
@@ -55,34 +55,34 @@ const CAVEATS = new Map([
 export async function loadCluster(
   input: ScanInput,
   ports: ScanPorts,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): Promise<ScanCluster> {
   const { minor, isComplete, namespace } = input
-  const given = gatherCluster(input, remarks)
+  const given = gatherCluster(input, diagnostics)
   const documents = given.filter(isImagePolicy)
-  const images = await imageJudgeOf(documents, ports, namespace)
-  remarks.take(images ?? {})
+  const images = await getImageJudge(documents, ports, namespace)
+  diagnostics.take(images ?? {})
   const knownPolicies = [...given.filter(isPolicy).map(describePolicy), ...(images?.policies ?? [])]
   const chosen = new Map(
-    chosenPolicies(knownPolicies, input, remarks).map((each) => [each.name, each]),
+    choosePolicies(knownPolicies, input, diagnostics).map((each) => [each.name, each]),
   )
   const held = given.filter((each) =>
     isPolicy(each)
       ? chosen.has(nameOf(each.object))
-      : isHeld(each, input) && !isOrphan(each, given, input, remarks),
+      : isHeld(each, input) && !isOrphan(each, given, input, diagnostics),
   )
   const objects = [
-    ...withoutNamesakes(held, namespace, remarks),
-    ...assumedDefinitions(given, remarks),
+    ...withoutNameConflicts(held, namespace, diagnostics),
+    ...assumeDefinitions(given, diagnostics),
   ]
   const { chain, entries, errors } = await loadUsable({ objects, minor, isComplete })
-  remarks.take({ errors })
-  for (const each of entries.filter(isAdmissionRule)) checkFields(each, remarks)
+  diagnostics.take({ errors })
+  for (const each of entries.filter(isAdmissionRule)) checkFields(each, diagnostics)
   for (const each of given) {
-    const caveat = CAVEATS.get(kindOf(each))
-    if (caveat) remarks.notice('assumed', caveat, each.locate?.('metadata.name'))
+    const caveat = CAVEATS.get(getKind(each))
+    if (caveat) diagnostics.notice('assumed', caveat, each.locate?.('metadata.name'))
   }
-  const applied = applyPolicies({ usable: entries, given }, chain.cluster, remarks)
+  const applied = applyPolicies({ usable: entries, given }, chain.cluster, diagnostics)
   const judging = new Set(
     [...applied.map(({ policy }) => policy), ...(images?.policies ?? [])].map(({ name }) => name),
   )
@@ -91,7 +91,7 @@ export async function loadCluster(
     chain,
     applied,
     images,
-    exceptions: documents.filter((each) => kindOf(each) === 'PolicyException'),
+    exceptions: documents.filter((each) => getKind(each) === 'PolicyException'),
     policies: [...chosen.values()].filter(({ name }) => judging.has(name)),
     knownPolicies,
     live: given.filter(isLive),
@@ -100,23 +100,23 @@ export async function loadCluster(
   }
 }
 
-async function imageJudgeOf(
+async function getImageJudge(
   documents: readonly InputObject[],
   { images, now }: ScanPorts,
   namespace?: string,
 ) {
   if (images !== undefined) return images(documents, namespace)
   if (documents.length === 0) return undefined
-  const { offlineImages } = await import('../images/offline.ts')
-  return offlineImages(documents, now, namespace)
+  const { createOfflineImages } = await import('../images/offline.ts')
+  return createOfflineImages(documents, now, namespace)
 }
 
 function isPolicy(input: InputObject): boolean {
-  return kindOf(input) === POLICY && isAdmissionRule(input)
+  return getKind(input) === POLICY && isAdmissionRule(input)
 }
 
 function isSource(each: GivenObject): boolean {
-  return each.from === 'files' && !['ServiceAccount', ...RBAC_KINDS].includes(kindOf(each))
+  return each.from === 'files' && !['ServiceAccount', ...RBAC_KINDS].includes(getKind(each))
 }
 
 /** A binding of either kind whose policy is missing, which is told. */
@@ -124,34 +124,34 @@ function isOrphan(
   each: GivenObject,
   given: readonly GivenObject[],
   { isComplete }: ScanInput,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): boolean {
   const name = stringAt(each.object, 'spec', 'policyName')
   const isItsPolicy = (other: GivenObject) =>
-    nameOf(other.object) === name && `${kindOf(other)}Binding` === kindOf(each)
+    nameOf(other.object) === name && `${getKind(other)}Binding` === getKind(each)
   if (isComplete || name === '' || !isAdmissionRule(each) || given.some(isItsPolicy)) return false
   const message = `binding ${nameOf(each.object)} names the policy ${JSON.stringify(name)}, which was not given`
-  remarks.addError(message, each.locate?.('spec.policyName'))
+  diagnostics.addError(message, each.locate?.('spec.policyName'))
   return true
 }
 
 function isWebhook(input: InputObject): boolean {
-  return WEBHOOK_KINDS.includes(kindOf(input))
+  return WEBHOOK_KINDS.includes(getKind(input))
 }
 
 function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
   if (isImagePolicy(each) || isWebhook(each)) return false
   if (isAdmissionRule(each)) return true
-  if (isCustomGroup(groupOf(each)) && isOfKinds(each, skipKinds)) return false
+  if (isCustomGroup(getGroup(each)) && isOfKinds(each, skipKinds)) return false
   return each.from !== 'files' || nameOf(each.object) !== ''
 }
 
 /** kubectl refuses these, and a misspelled `matchConditions` would change every verdict. */
-function checkFields(input: ClusterEntry, remarks: ScanRemarks): void {
+function checkFields(input: ClusterEntry, diagnostics: ScanDiagnostics): void {
   const { object, locate, unknownFields = [] } = input
   for (const path of unknownFields) {
-    remarks.addError(
-      `${kindOf(input)} ${JSON.stringify(nameOf(object))}: unknown field "${path}"`,
+    diagnostics.addError(
+      `${getKind(input)} ${JSON.stringify(nameOf(object))}: unknown field "${path}"`,
       locate?.(path),
     )
   }

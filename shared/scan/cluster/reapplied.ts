@@ -2,7 +2,7 @@ import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../../apis
 import { lastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { JsonObject, JsonValue } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
-import type { ScanRemarks } from '../remarks.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { GivenObject } from './gather.ts'
 
 /** True for an object as `kubectl get` prints it, among those that describe the cluster. */
@@ -11,10 +11,10 @@ export function isLive({ object, from }: GivenObject): boolean {
 }
 
 /** A manifest in place of the cluster's object, which keeps its status and the labels of others. */
-export function reapplied(
+export function reapplyManifests(
   held: GivenObject,
   written: GivenObject,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): GivenObject {
   const earlier = lastApplied(held.object)
   const ofOthers = (field: string) => {
@@ -32,9 +32,9 @@ export function reapplied(
   })
   const kept = ofOthers('labels').flatMap(([key]) => (key === NAMESPACE_NAME_LABEL ? [] : key))
   const place = written.locate?.('metadata.name')
-  remarks.notice('assumed', "this is applied first, and replaces the cluster's version", place)
+  diagnostics.notice('assumed', "this is applied first, and replaces the cluster's version", place)
   if (earlier === undefined && kept.length > 0 && held.object.kind === 'Namespace') {
-    remarks.notice(
+    diagnostics.notice(
       'assumed',
       `namespace ${nameOf(held.object)} keeps the labels that its manifest lacks: ${kept.join(', ')}`,
       place,
@@ -44,11 +44,11 @@ export function reapplied(
     labels: merged('labels'),
     annotations: merged('annotations'),
   })
-  return { ...written, object: withFields(object, { status: statusOf(held.object, object) }) }
+  return { ...written, object: withFields(object, { status: getStatus(held.object, object) }) }
 }
 
 /** Admission reads a quota's limits from its status, where a controller copies the new ones. */
-function statusOf({ kind, status }: JsonObject, written: JsonObject): JsonValue | undefined {
+function getStatus({ kind, status }: JsonObject, written: JsonObject): JsonValue | undefined {
   if (kind !== 'ResourceQuota' || status === undefined) return status
   const hard = objectAt(written, 'spec', 'hard')
   const none = Object.fromEntries(Object.keys(hard).map((name) => [name, '0']))

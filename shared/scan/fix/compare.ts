@@ -1,36 +1,41 @@
 import { grouped } from '../../grouped.ts'
-import { objectText } from '../names.ts'
+import { formatObject } from '../names.ts'
 import { API_SERVER, type ScanFinding, type ScannedObject, type ScanReport } from '../report.ts'
-import { overlapWith, pathKey } from './edit.ts'
-import type { WantedEdit } from './wanted.ts'
+import { createOverlapTest, toPathKey } from './edit.ts'
+import type { PlannedEdit } from './plan.ts'
 
 function checkKey({ policy, binding, param, check, via, verdict }: ScanFinding): string {
   return `${verdict} ${policy} ${binding} ${param} ${check} ${via}`
 }
 
 /** The findings that are new, have lost their waiver, or have spread to an edited field. */
-export function newFindings(
+export function findNewFindings(
   before: ScannedObject,
   after: ScannedObject,
-  edits: readonly WantedEdit[],
+  edits: readonly PlannedEdit[],
 ): ScanFinding[] {
   const known = grouped(before.findings, checkKey)
   const present = grouped(after.findings, checkKey)
-  const isEdited = overlapWith(edits)
+  const isEdited = createOverlapTest(edits)
   return after.findings.filter((finding) => {
     const earlier = known.get(checkKey(finding))
-    if (earlier === undefined) return !wasOutOfReach(finding, before)
+    if (earlier === undefined) return !wasUnreachable(finding, before)
     if (finding.waiver === undefined && earlier.every(({ waiver }) => waiver)) return true
     // One stage of the API server can have several objections.
     const hasGrown = (present.get(checkKey(finding))?.length ?? 0) > earlier.length
     if (hasGrown && earlier.every(({ message }) => message !== finding.message)) return true
     const edited = edits.length === 0 ? [] : finding.fields.filter(isEdited)
-    return edited.length > 0 && !edited.every(overlapWith(earlier.flatMap(({ fields }) => fields)))
+    return (
+      edited.length > 0 && !edited.every(createOverlapTest(earlier.flatMap(({ fields }) => fields)))
+    )
   })
 }
 
 /** A policy is not asked about what the API server has refused, nor about the Pods of a workload that it denies. */
-function wasOutOfReach({ policy, via }: ScanFinding, { findings, passed }: ScannedObject): boolean {
+function wasUnreachable(
+  { policy, via }: ScanFinding,
+  { findings, passed }: ScannedObject,
+): boolean {
   if (policy === API_SERVER) return false
   const own = findings.filter((each) => each.policy === policy)
   if (own.length > 0) return via !== undefined && own.every((each) => each.via !== via)
@@ -39,19 +44,22 @@ function wasOutOfReach({ policy, via }: ScanFinding, { findings, passed }: Scann
 }
 
 /** The edits whose field is still at fault for a check that asked for them. */
-export function futileEdits(after: ScannedObject, edits: readonly WantedEdit[]): WantedEdit[] {
-  const blamed = new Set(
+export function findFutileEdits(
+  after: ScannedObject,
+  edits: readonly PlannedEdit[],
+): PlannedEdit[] {
+  const attributed = new Set(
     after.findings.flatMap((finding) =>
-      finding.fields.map(({ path }) => checkKey(finding) + pathKey(path)),
+      finding.fields.map(({ path }) => checkKey(finding) + toPathKey(path)),
     ),
   )
   return edits.filter((edit) =>
-    edit.findings.some((finding) => blamed.has(checkKey(finding) + pathKey(edit.path))),
+    edit.findings.some((finding) => attributed.has(checkKey(finding) + toPathKey(edit.path))),
   )
 }
 
 /** How a scan got worse, if it did. */
-export function harmBetween(before: ScanReport, after: ScanReport): string | undefined {
+export function findRegression(before: ScanReport, after: ScanReport): string | undefined {
   if (
     after.faults.length > before.faults.length ||
     after.objects.length !== before.objects.length
@@ -59,12 +67,12 @@ export function harmBetween(before: ScanReport, after: ScanReport): string | und
     return 'part of the input could no longer be used'
   }
   for (const [index, object] of after.objects.entries()) {
-    const [finding] = newFindings(before.objects[index] ?? object, object, [])
-    if (finding !== undefined) return harmText(finding, objectText(object))
+    const [finding] = findNewFindings(before.objects[index] ?? object, object, [])
+    if (finding !== undefined) return describeRegression(finding, formatObject(object))
   }
   return undefined
 }
 
-export function harmText({ policy, message }: ScanFinding, subject: string): string {
+export function describeRegression({ policy, message }: ScanFinding, subject: string): string {
   return `${subject} would get a new finding (${policy}: ${message})`
 }

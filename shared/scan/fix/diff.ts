@@ -6,7 +6,7 @@ export const MAX_DIFF_EDITS = 4000
 const CONTEXT_LINES = 3
 
 /** A patch for `git apply` or `patch -p1`. Empty if the texts are equal. */
-export function unifiedDiff(name: string, before: string, after: string): string {
+export function formatUnifiedDiff(name: string, before: string, after: string): string {
   if (before === after) return ''
   const path = name.replace(/^(\.?\/)+/, '')
   const [oldName, newName] = [`a/${path}`, `b/${path}`]

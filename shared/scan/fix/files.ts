@@ -2,14 +2,14 @@ import type { InputError } from '../../apiserver/source.ts'
 import { grouped } from '../../grouped.ts'
 import { MAX_FIX_SCANS } from '../../limits/scan.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
-import { fieldText } from '../names.ts'
+import { formatField } from '../names.ts'
 import type { ScanReport } from '../report.ts'
-import { pathKey } from './edit.ts'
+import { toPathKey } from './edit.ts'
+import { collectEdits } from './plan.ts'
 import { Repair } from './repair.ts'
 import { isSopsFile } from './text/sops.ts'
 import { isTemplateFile } from './text/templates.ts'
 import { Trials } from './trials.ts'
-import { wantedEdits } from './wanted.ts'
 
 export interface FixedFiles {
   /** `fixed` counts fields. */
@@ -34,7 +34,7 @@ export async function fixFiles(
       'nothing is fixed: the scan is too large to check fixes; fix fewer files at a time'
     return { changes: [], left: [{ message }], leftBefore: [{ message }], before, after: before }
   }
-  const closed = new Map(input.files.map((file) => [file.name, whyClosed(file, mayEdit)]))
+  const closed = new Map(input.files.map((file) => [file.name, findWhyUneditable(file, mayEdit)]))
   const repairs = before.objects.map((_, index) => new Repair(index))
   const fileOf = ({ index }: Repair) => before.objects[index]?.place.file ?? ''
   const trials = new Trials({ files: input.files, report: before }, (files) =>
@@ -51,7 +51,7 @@ export async function fixFiles(
   })
   const leftIn = (placed: ScanReport) =>
     [...byFile].flatMap(([name, inFile]) => {
-      const errors = inFile.flatMap((repair) => leftOf(repair, after, placed))
+      const errors = inFile.flatMap((repair) => getLeft(repair, after, placed))
       const why = closed.get(name)
       return why && errors[0]
         ? { message: `the file is not fixed: ${why}`, place: errors[0].place }
@@ -60,7 +60,7 @@ export async function fixFiles(
   return { changes, left: leftIn(after), leftBefore: leftIn(before), before, after }
 }
 
-function whyClosed(file: ScanFile, mayEdit: (name: string) => boolean): string | undefined {
+function findWhyUneditable(file: ScanFile, mayEdit: (name: string) => boolean): string | undefined {
   if (!mayEdit(file.name)) return 'it cannot be edited in place'
   if (isSopsFile(file))
     return 'SOPS has encrypted it, and an edit would break its MAC; use sops edit'
@@ -79,19 +79,19 @@ function withFiles(input: ScanInput, files: readonly ScanFile[]): ScanInput {
   return { ...input, files, policies }
 }
 
-function leftOf(repair: Repair, after: ScanReport, placed: ScanReport): InputError[] {
+function getLeft(repair: Repair, after: ScanReport, placed: ScanReport): InputError[] {
   const [object, shown] = [after.objects[repair.index], placed.objects[repair.index]]
-  const edits = object ? wantedEdits(object) : []
+  const edits = object ? collectEdits(object) : []
   if (shown === undefined || edits.length === 0) return []
-  const places = new Map(wantedEdits(shown).map(({ path, place }) => [pathKey(path), place]))
+  const places = new Map(collectEdits(shown).map(({ path, place }) => [toPathKey(path), place]))
   return edits.map((edit) => {
     const why =
       edit.objection ??
       repair.whyLeft(edit) ??
       `it was not confirmed within ${MAX_FIX_SCANS} scans; try again with fewer files`
     return {
-      message: `${fieldText(edit.path)} is not fixed: ${why}`,
-      place: places.get(pathKey(edit.path)) ?? shown.place,
+      message: `${formatField(edit.path)} is not fixed: ${why}`,
+      place: places.get(toPathKey(edit.path)) ?? shown.place,
     }
   })
 }

@@ -1,13 +1,19 @@
 import { grouped } from '../../grouped.ts'
 import type { ScannedObject } from '../report.ts'
-import { futileEdits, harmText, newFindings } from './compare.ts'
-import { type FieldEdit, halves, overlapWith, pathKey, patternKey } from './edit.ts'
-import { type WantedEdit, wantedEdits } from './wanted.ts'
+import { describeRegression, findFutileEdits, findNewFindings } from './compare.ts'
+import {
+  createOverlapTest,
+  type FieldEdit,
+  splitInHalves,
+  toPathKey,
+  toPatternKey,
+} from './edit.ts'
+import { collectEdits, type PlannedEdit } from './plan.ts'
 
 /** Why a batch of edits is taken back, and which of them the scan points at. */
 export interface FixSetback {
   why: string
-  suspects: readonly WantedEdit[]
+  suspects: readonly PlannedEdit[]
 }
 
 /** The search for the good fixes of one object: all at once, and in smaller batches if that fails. */
@@ -16,8 +22,8 @@ export class Repair {
   readonly index: number
   fixed = 0
   /** What is being tried. */
-  batch: readonly WantedEdit[] = []
-  #waiting: (readonly WantedEdit[])[] = []
+  batch: readonly PlannedEdit[] = []
+  #waiting: (readonly PlannedEdit[])[] = []
   /** A kept fix can reveal others, or make one work that was taken back. */
   #needsPlan = true
   readonly #reasons = new Map<string, string>()
@@ -30,7 +36,7 @@ export class Repair {
   advance(object: ScannedObject): boolean {
     if (this.batch.length > 0) return true
     if (this.#waiting.length === 0 && this.#needsPlan) {
-      const edits = wantedEdits(object).filter(({ objection }) => objection === undefined)
+      const edits = collectEdits(object).filter(({ objection }) => objection === undefined)
       this.#waiting = [edits]
       this.#needsPlan = false
       this.#reasons.clear()
@@ -40,11 +46,11 @@ export class Repair {
   }
 
   refuse({ path }: FieldEdit, why: string): void {
-    this.#reasons.set(pathKey(path), why)
+    this.#reasons.set(toPathKey(path), why)
   }
 
   whyLeft({ path }: FieldEdit): string | undefined {
-    return this.#reasons.get(pathKey(path))
+    return this.#reasons.get(toPathKey(path))
   }
 
   dropRefused(): void {
@@ -53,12 +59,12 @@ export class Repair {
 
   /** Undefined if the batch did what it should. */
   setback(before: ScannedObject, after: ScannedObject): FixSetback | undefined {
-    const added = newFindings(before, after, this.batch)
+    const added = findNewFindings(before, after, this.batch)
     if (added[0] !== undefined) {
-      const suspects = this.batch.filter(overlapWith(added.flatMap(({ fields }) => fields)))
-      return { why: harmText(added[0], 'the object'), suspects }
+      const suspects = this.batch.filter(createOverlapTest(added.flatMap(({ fields }) => fields)))
+      return { why: describeRegression(added[0], 'the object'), suspects }
     }
-    const suspects = futileEdits(after, this.batch)
+    const suspects = findFutileEdits(after, this.batch)
     return suspects.length > 0 ? { why: 'the check would still fail on it', suspects } : undefined
   }
 
@@ -69,7 +75,7 @@ export class Repair {
   }
 
   takeBack({ why, suspects }: FixSetback): void {
-    const parts = narrowed(this.batch, new Set(suspects))
+    const parts = narrow(this.batch, new Set(suspects))
     if (parts.length === 0) for (const edit of this.batch) this.refuse(edit, why)
     this.#waiting.unshift(...parts)
     this.batch = []
@@ -77,11 +83,14 @@ export class Repair {
 }
 
 /** Smaller batches to try, or none if every edit is known to be bad. */
-function narrowed(batch: readonly WantedEdit[], suspects: ReadonlySet<WantedEdit>): WantedEdit[][] {
+function narrow(
+  batch: readonly PlannedEdit[],
+  suspects: ReadonlySet<PlannedEdit>,
+): PlannedEdit[][] {
   const others = batch.filter((edit) => !suspects.has(edit))
   if (others.length > 0 && suspects.size > 0) return [others, [...suspects]]
   // A fix that is bad for one container tends to be bad for all of them.
-  const alike = [...grouped(batch, ({ path }) => patternKey(path)).values()]
-  if (alike.length > 1) return halves(alike).map((half) => half.flat())
-  return suspects.size > 0 || batch.length === 1 ? [] : halves(batch)
+  const alike = [...grouped(batch, ({ path }) => toPatternKey(path)).values()]
+  if (alike.length > 1) return splitInHalves(alike).map((half) => half.flat())
+  return suspects.size > 0 || batch.length === 1 ? [] : splitInHalves(batch)
 }

@@ -2,8 +2,8 @@ import { grouped } from '../../grouped.ts'
 import { MAX_FIX_SCANS } from '../../limits/scan.ts'
 import type { ScanFile } from '../input.ts'
 import type { ScannedObject, ScanReport } from '../report.ts'
-import { harmBetween } from './compare.ts'
-import { halves } from './edit.ts'
+import { findRegression } from './compare.ts'
+import { splitInHalves } from './edit.ts'
 import type { FixSetback, Repair } from './repair.ts'
 import { editFile } from './text/file.ts'
 
@@ -32,7 +32,7 @@ export class Trials {
     for (const group of groups) {
       const unsettled = await this.#settle(group)
       const kinds = [...grouped(unsettled, (repair) => this.#object(repair).kind).values()]
-      groups.push(...(kinds.length === 1 ? halves(unsettled) : kinds))
+      groups.push(...(kinds.length === 1 ? splitInHalves(unsettled) : kinds))
     }
   }
 
@@ -56,7 +56,7 @@ export class Trials {
     const setbacks = this.#setbacks(tried, trial.report)
     const good = tried.filter((repair) => !setbacks.has(repair))
     const next = setbacks.size === 0 ? trial : await this.#attempt(good)
-    const harm = next === this.state ? undefined : harmBetween(this.state.report, next.report)
+    const harm = next === this.state ? undefined : findRegression(this.state.report, next.report)
     if (harm !== undefined) return harm
     this.state = next
     for (const repair of good) repair.keep()

@@ -6,11 +6,11 @@ import { hasDigest } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { isNewImage } from '../../policy/update/new-images.ts'
-import { type ImageDoubt, isAboutImage, type ScanCallCache, type Watched } from './doubts.ts'
 import { withOneImage } from './fields.ts'
 import type { PinnedRequest } from './pinning.ts'
-import { imagesRead, mayCompareDigests, sourceOf } from './sources.ts'
+import { findImagesRead, getSource, mayCompareDigests } from './sources.ts'
 import type { ImageCheck, ScanRun } from './types.ts'
+import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } from './unknown.ts'
 
 /** Distinct images of one object that are tried singly to find those at fault: the work is quadratic. */
 const MAX_PROBED_IMAGES = 24
@@ -28,7 +28,7 @@ export interface AppliedImagePolicy {
 }
 
 /** Has the engine evaluate one policy. */
-export function evaluated(
+export function evaluateChecks(
   { prepared, exemption }: AppliedImagePolicy,
   { view, callCache, resolver }: Examination,
 ): Promise<Watched<Finding>> {
@@ -41,24 +41,31 @@ export function evaluated(
 }
 
 /** The check that an evaluation amounts to; none if it passed for certain. */
-export function checkOf(check: string, { value, doubts }: Watched<Finding>): ImageCheck[] {
-  const open = value.status === 'error' ? doubts : doubts.filter(({ isGuess }) => isGuess)
-  if (open.length > 0) return unknownChecks(check, open)
+export function toChecks(check: string, { value, unknownReasons }: Watched<Finding>): ImageCheck[] {
+  const open =
+    value.status === 'error' ? unknownReasons : unknownReasons.filter(({ isGuess }) => isGuess)
+  if (open.length > 0) return toUnknownChecks(check, open)
   return value.status === 'pass'
     ? []
     : [{ check, status: 'failed', message: value.message, images: [] }]
 }
 
 /** One check for each distinct cause. */
-export function unknownChecks(check: string, doubts: readonly ImageDoubt[]): ImageCheck[] {
-  return [...new Set(doubts.map(({ message }) => message))].map((message) => {
-    const images = doubts.flatMap((each) => (each.message === message && each.image) || [])
+export function toUnknownChecks(
+  check: string,
+  unknownReasons: readonly UnknownReason[],
+): ImageCheck[] {
+  return [...new Set(unknownReasons.map(({ message }) => message))].map((message) => {
+    const images = unknownReasons.flatMap((each) => (each.message === message && each.image) || [])
     return { check, status: 'unknown', message, images: [...new Set(images)] }
   })
 }
 
 /** A doubt for each of these images that has a stand-in digest. */
-export function digestDoubts(images: readonly string[], { callCache }: Examination): ImageDoubt[] {
+export function findUnknownDigests(
+  images: readonly string[],
+  { callCache }: Examination,
+): UnknownReason[] {
   return images.flatMap((image) => {
     const message = callCache.unresolved.get(image)
     return message === undefined ? [] : [{ message, image }]
@@ -66,13 +73,14 @@ export function digestDoubts(images: readonly string[], { callCache }: Examinati
 }
 
 /** The engine stops at the first check that does not pass, so this gives it one at a time. */
-export async function everyCheck(
+export async function runAllChecks(
   applied: AppliedImagePolicy,
   exam: Examination,
 ): Promise<ImageCheck[]> {
   const bare = { ...applied.prepared, validations: [], auditAnnotations: [] }
-  const start = await evaluated({ ...applied, prepared: bare }, exam)
-  if (start.value.status === 'error' || start.doubts.length > 0) return checkOf('images', start)
+  const start = await evaluateChecks({ ...applied, prepared: bare }, exam)
+  if (start.value.status === 'error' || start.unknownReasons.length > 0)
+    return toChecks('images', start)
   const checks = start.value.isUnpinned ? unpinned(start.value, exam) : []
   const policy = { ...bare.policy, verifyDigest: false }
   const reported = new Set(
@@ -80,9 +88,9 @@ export async function everyCheck(
   )
   for (const [index, validation] of applied.prepared.validations.entries()) {
     const alone = { ...applied, prepared: { ...bare, policy, validations: [validation] } }
-    const result = await evaluated(alone, exam)
+    const result = await evaluateChecks(alone, exam)
     // An image that does not exist stops every validation that asks about it, and is one failure.
-    const missing = missingImagesOf(result, exam)
+    const missing = getMissingImages(result, exam)
     if (missing.length > 0 && missing.every((image) => reported.has(image))) continue
     for (const image of missing) reported.add(image)
     checks.push(...(await validationChecks(alone, result, index, exam)))
@@ -91,9 +99,9 @@ export async function everyCheck(
 }
 
 /** The images that ended an evaluation with an error, if their registries have none of them. */
-function missingImagesOf(result: Watched<Finding>, { missing, callCache }: Examination): string[] {
+function getMissingImages(result: Watched<Finding>, { missing, callCache }: Examination): string[] {
   const { status, prepared } = result.value
-  if (status !== 'error' || result.doubts.length > 0) return []
+  if (status !== 'error' || result.unknownReasons.length > 0) return []
   const isMissing = (image: string) =>
     missing.has(image) ||
     callCache
@@ -127,37 +135,37 @@ async function validationChecks(
   exam: Examination,
 ): Promise<ImageCheck[]> {
   const check = `validations[${index}]`
-  const checks = checkOf(check, result)
+  const checks = toChecks(check, result)
   const [failed] = checks
   if (failed?.status !== 'failed') return checks
-  const source = sourceOf(alone.prepared.policy, index)
-  const images = await failingImages(
+  const source = getSource(alone.prepared.policy, index)
+  const images = await findFailingImages(
     alone,
     result,
-    imagesRead(source, result.value, exam.view),
+    findImagesRead(source, result.value, exam.view),
     exam,
   )
-  const doubts = digestDoubts(images, exam)
+  const unknownReasons = findUnknownDigests(images, exam)
   const given = [
     ...result.calls.map(({ answer }) => (answer.kind === 'value' ? answer.value : null)),
     ...Object.values(alone.exemption?.variable ?? {}).flat(),
   ]
-  const isOpen = doubts.length > 0 && mayCompareDigests(source, exam.view, given)
+  const isOpen = unknownReasons.length > 0 && mayCompareDigests(source, exam.view, given)
   const certain = isOpen ? images.filter((image) => !exam.callCache.unresolved.has(image)) : images
   // The engine's default message counts the validations that it was given.
   const message = failed.message.replace(
     /(?<=^CEL expression validation failed at index )0$/,
     `${index}`,
   )
-  const found = { ...failed, message: message + reasonsText(result, certain), images: certain }
+  const found = { ...failed, message: message + formatReasons(result, certain), images: certain }
   if (!isOpen) return [found]
   return certain.length === 0
-    ? unknownChecks(check, doubts)
-    : [found, ...unknownChecks(check, doubts)]
+    ? toUnknownChecks(check, unknownReasons)
+    : [found, ...toUnknownChecks(check, unknownReasons)]
 }
 
 /** The images with which the validation also fails when the object has no other; else all. */
-async function failingImages(
+async function findFailingImages(
   alone: AppliedImagePolicy,
   result: Watched<Finding>,
   images: readonly string[],
@@ -171,21 +179,22 @@ async function failingImages(
   for (const image of images) {
     const object = withOneImage(request.object, images, image)
     const view = exam.callCache.viewOf({ ...request, object }, exam.view)
-    if ((await evaluated(alone, { ...exam, view })).value.status === 'fail') failing.push(image)
+    if ((await evaluateChecks(alone, { ...exam, view })).value.status === 'fail')
+      failing.push(image)
   }
   return failing.length > 0 ? failing : images
 }
 
 /** Why the signatures that this validation asked for did not verify. */
-function reasonsText({ value, calls }: Watched<Finding>, images: readonly string[]): string {
-  const wasAsked = ({ attestor, attestation }: Finding['reasons'][number]) =>
+function formatReasons({ value, calls }: Watched<Finding>, images: readonly string[]): string {
+  const wasCalled = ({ attestor, attestation }: Finding['reasons'][number]) =>
     calls.some(
       ({ call: { args } }) =>
         attestation === (args.length > 2 ? args[1] : undefined) &&
         attestorsOf(value.prepared.policy, args.at(-1))?.some((each) => each.attestor === attestor),
     )
   const texts = value.reasons
-    .filter((each) => images.includes(each.image) && wasAsked(each))
+    .filter((each) => images.includes(each.image) && wasCalled(each))
     .map(({ attestor, reason }) => `attestor ${attestor}: ${withoutDigests(reason)}`)
   return texts.length === 0 ? '' : ` (${[...new Set(texts)].join('; ')})`
 }

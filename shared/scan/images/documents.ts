@@ -65,7 +65,7 @@ function withoutDuplicates(
     const key = imagePolicyKey(input, namespace)
     const first = byKey.get(key)
     if (first === undefined) byKey.set(key, input)
-    else if (contentOf(first) !== contentOf(input)) {
+    else if (getContent(first) !== getContent(input)) {
       contested.add(key)
       const place = first.locate?.('metadata.name')
       const other = place ? `the one at ${place.file}:${place.line}` : 'another of that name'
@@ -79,7 +79,7 @@ function withoutDuplicates(
 }
 
 /** Annotations count, because some of them change how signatures are verified. */
-function contentOf({ object }: InputObject): string {
+function getContent({ object }: InputObject): string {
   const annotations = objectAt(object, 'metadata', 'annotations')
   return canonicalJson([
     object.spec ?? null,

@@ -9,16 +9,16 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
 import {
   type AppliedImagePolicy,
-  checkOf,
-  digestDoubts,
   type Examination,
-  evaluated,
-  everyCheck,
-  unknownChecks,
+  evaluateChecks,
+  findUnknownDigests,
+  runAllChecks,
+  toChecks,
+  toUnknownChecks,
 } from './checks.ts'
-import type { ImageDoubt, Watched } from './doubts.ts'
 import { matchPolicy } from './matching.ts'
 import type { ImageCheck, ImageOutcome } from './types.ts'
+import type { UnknownReason, Watched } from './unknown.ts'
 
 const REQUIRED = 'validationConfigurations.required'
 
@@ -28,7 +28,7 @@ interface Evaluated extends AppliedImagePolicy {
 }
 
 /** What each policy might have verified, had the scan known more. */
-type OpenEvidence = Map<PreparedPolicy, readonly ImageDoubt[]>
+type OpenEvidence = Map<PreparedPolicy, readonly UnknownReason[]>
 
 /** The steps of the validate phase, with an outcome for each policy whose constraints match. */
 export async function examine(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
@@ -51,8 +51,8 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   for (const prepared of concerned.some(({ policy }) => policy.required) ? selected : concerned) {
     const match = await matchPolicy(prepared, exam)
     if ('prepared' in match) {
-      const result = await evaluated(match, exam)
-      open.set(prepared, result.doubts)
+      const result = await evaluateChecks(match, exam)
+      open.set(prepared, result.unknownReasons)
       if (concerned.includes(prepared)) all.push({ ...match, result })
       continue
     }
@@ -62,9 +62,9 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   // Before the single checks, which verify images that a cluster would not get to.
   const required = all.map(({ result }) => requiredChecks(result.value, open, exam))
   for (const [index, each] of all.entries()) {
-    const checks = await checksOf(each, required[index] ?? [], exam)
+    const checks = await getChecks(each, required[index] ?? [], exam)
     outcomes.set(each.prepared.policy, {
-      checks: isNew ? checks : await excused(checks, each, exam),
+      checks: isNew ? checks : await excuse(checks, each, exam),
     })
   }
   return outcomes
@@ -79,26 +79,28 @@ function requiredChecks(
   return finding.images.flatMap((image): ImageCheck[] => {
     const [found] = requireEvidence([{ ...finding, images: [image] }], view, callCache)
     if (found?.status !== 'fail') return []
-    const [doubt] = [...open].flatMap(([prepared, doubts]) => {
+    const [unknownReason] = [...open].flatMap(([prepared, unknownReasons]) => {
       const match = matchesImage(prepared, view, image)
-      return match.status === 'ok' && match.matched ? doubts : []
+      return match.status === 'ok' && match.matched ? unknownReasons : []
     })
-    const { message } = doubt ?? found
-    return [{ check: REQUIRED, status: doubt ? 'unknown' : 'failed', message, images: [image] }]
+    const { message } = unknownReason ?? found
+    return [
+      { check: REQUIRED, status: unknownReason ? 'unknown' : 'failed', message, images: [image] },
+    ]
   })
 }
 
-async function checksOf(
+async function getChecks(
   policy: Evaluated,
   required: ImageCheck[],
   exam: Examination,
 ): Promise<ImageCheck[]> {
   const { value: finding } = policy.result
-  const whole = checkOf(
+  const whole = toChecks(
     finding.message.includes('auditAnnotation') ? 'auditAnnotations' : 'validations',
     policy.result,
   )
-  const single = whole.length === 0 ? [] : await everyCheck(policy, exam)
+  const single = whole.length === 0 ? [] : await runAllChecks(policy, exam)
   // The cost limit and the audit annotations can fail a policy although no single check does.
   const checks = [
     ...(single.length === 0 && finding.status !== 'pass' ? whole : single),
@@ -108,12 +110,15 @@ async function checksOf(
   if (checks.some(isUnknown) || !(mutateDigest || verifyDigest)) return checks
   return [
     ...checks,
-    ...unknownChecks('validationConfigurations.mutateDigest', digestDoubts(finding.images, exam)),
+    ...toUnknownChecks(
+      'validationConfigurations.mutateDigest',
+      findUnknownDigests(finding.images, exam),
+    ),
   ]
 }
 
 /** An update without a new image is not denied for a policy that the stored object fails too. */
-async function excused(
+async function excuse(
   checks: ImageCheck[],
   { result }: Evaluated,
   exam: Examination,
@@ -124,14 +129,14 @@ async function excused(
   const found = requireEvidence([result.value], view, callCache)
   const {
     value: [marked],
-    doubts: [doubt],
+    unknownReasons: [unknownReason],
   } = await callCache.watch(() => markPreexisting(found, view, options))
   return checks.map((check) => {
     if (isUnknown(check)) return check
-    if (marked?.preexisting && (marked.status === 'fail' || !doubt))
+    if (marked?.preexisting && (marked.status === 'fail' || !unknownReason))
       return { ...check, status: 'tolerated' }
-    if (doubt === undefined) return check
-    const message = `${check.message}; denied unless the stored object fails too: ${doubt.message}`
+    if (unknownReason === undefined) return check
+    const message = `${check.message}; denied unless the stored object fails too: ${unknownReason.message}`
     return { ...check, status: 'unknown', message }
   })
 }

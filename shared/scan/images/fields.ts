@@ -5,7 +5,10 @@ import { viewOf } from '../../policy/request-view.ts'
 import type { FailingField, FieldSteps } from '../report.ts'
 
 /** Where images stand: in containers or, for a policy's own extractors, wherever their text is. */
-export function imageFields(images: readonly string[], request: AdmissionRequest): FailingField[] {
+export function findImageFields(
+  images: readonly string[],
+  request: AdmissionRequest,
+): FailingField[] {
   if (images.length === 0) return []
   const { extraction } = viewOf(request)
   const containers = extraction.status === 'ok' ? extraction.found.images : []
@@ -14,12 +17,12 @@ export function imageFields(images: readonly string[], request: AdmissionRequest
   return [
     ...containers
       .filter(({ image }) => images.includes(image))
-      .map(({ pointer }) => stepsOf(pointer)),
+      .map(({ pointer }) => getSteps(pointer)),
     ...(others.size === 0 ? [] : pathsTo(others, request.object ?? request.oldObject, [])),
   ].map((path) => ({ path }))
 }
 
-function stepsOf(pointer: string): FieldSteps {
+function getSteps(pointer: string): FieldSteps {
   const [, ...steps] = pointer.split('/')
   return steps.map((step) => (/^\d+$/.test(step) ? Number(step) : unescapePointer(step)))
 }

@@ -5,18 +5,18 @@ import { describePolicy } from '../describe.ts'
 import type { ImageJudge, PolicyJudgement } from '../ports.ts'
 import type { ScanFinding } from '../report.ts'
 import { loadDocuments } from './documents.ts'
-import { imageFields } from './fields.ts'
+import { findImageFields } from './fields.ts'
 import { withoutStandIns } from './pinning.ts'
 import { admitImages } from './request.ts'
 import type { ImageCheck, ImageSettings } from './types.ts'
-import { webhooksOf } from './webhooks.ts'
+import { getWebhooks } from './webhooks.ts'
 
 const JSON_MODE =
   'evaluation.mode is JSON, so it judges no admission request; countersign test runs it'
 const UNMATCHED = 'its matchConstraints do not cover the request'
 
 /** Judges requests as the functions would if they were deployed with these policies and exceptions. */
-export async function imageJudge(
+export async function createImageJudge(
   documents: readonly InputObject[],
   settings: ImageSettings,
 ): Promise<ImageJudge> {
@@ -25,7 +25,7 @@ export async function imageJudge(
   const deployedKeys = new Set(policyKeys(deployed))
   const deployment = {
     settings,
-    webhooks: await webhooksOf(deployed, settings.cluster),
+    webhooks: await getWebhooks(deployed, settings.cluster),
     select: policiesFor(deployed),
   }
   return {
@@ -46,12 +46,12 @@ export async function imageJudge(
         if ('skipped' in outcome) return [{ verdict: 'skip', policy, reason: outcome.skipped }]
         if (outcome.checks.length === 0) return [{ verdict: 'pass', policy }]
         return outcome.checks.map(({ status, check, message, images }) => ({
-          verdict: verdictOf(status, found.policy, settings),
+          verdict: getVerdict(status, found.policy, settings),
           policy,
           check,
           checkPlace: written.get(policy)?.locate?.(`spec.${check.replace(/]$/, '].expression')}`),
           message: withoutStandIns(message),
-          fields: imageFields(images, request),
+          fields: findImageFields(images, request),
         }))
       })
       return { judgements, ...pinning }
@@ -59,7 +59,7 @@ export async function imageJudge(
   }
 }
 
-function verdictOf(
+function getVerdict(
   status: ImageCheck['status'],
   { validationActions }: CompiledPolicy,
   { cluster }: ImageSettings,

@@ -9,7 +9,7 @@ import type { ClusterSession, Collection } from '../../cluster/types.ts'
 import { AdmissionError } from '../../errors.ts'
 
 /** Answers the lookups of image policies from the input, and throws where that does not tell. */
-export function lookupsIn(cluster: ClusterState): ClusterSession {
+export function createLookups(cluster: ClusterState): ClusterSession {
   const { catalog, isComplete } = cluster
   const unserved = (what: string) =>
     refuse(

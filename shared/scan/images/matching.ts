@@ -3,8 +3,8 @@ import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { matchesNamespace } from '../../policy/selector.ts'
 import type { AppliedImagePolicy, Examination } from './checks.ts'
-import { missingNamespace } from './doubts.ts'
 import type { ImageCheck, ImageOutcome } from './types.ts'
+import { describeMissingNamespace } from './unknown.ts'
 
 /** Applies namespace selector, match conditions and exceptions. An outcome if they settle the matter. */
 export async function matchPolicy(
@@ -12,11 +12,11 @@ export async function matchPolicy(
   exam: Examination,
 ): Promise<AppliedImagePolicy | ImageOutcome> {
   const { view, callCache, call, instance, resolver } = exam
-  const { value: applied, doubts } = await callCache.watch(() =>
+  const { value: applied, unknownReasons } = await callCache.watch(() =>
     applyPolicies([prepared], view, { call, instance, resolver }),
   )
-  const [doubt] = doubts
-  if (doubt === undefined && applied.policies.length > 0)
+  const [unknownReason] = unknownReasons
+  if (unknownReason === undefined && applied.policies.length > 0)
     return { prepared, exemption: applied.exemptions.get(prepared) }
   const unmet = await falseCondition(prepared, exam)
   if (unmet !== undefined) return { skipped: `match condition ${unmet} is false` }
@@ -25,20 +25,24 @@ export async function matchPolicy(
     view.namespace.state.status === 'unknown' &&
     matchesNamespace(namespaceSelector, view.request) === undefined
   ) {
-    return undecidedSelector(view.request.namespace)
+    return findUndecidedSelector(view.request.namespace)
   }
-  if (doubt !== undefined) return outcomeOf('unknown', doubt.message)
+  if (unknownReason !== undefined) return getOutcome('unknown', unknownReason.message)
   const [found] = applied.findings
   if (found === undefined) return { skipped: 'its namespaceSelector does not match' }
   if (found.exempt) return found.status === 'pass' ? { checks: [] } : { skipped: found.message }
-  return outcomeOf(found.failedOpen ? 'tolerated' : 'failed', found.message)
+  return getOutcome(found.failedOpen ? 'tolerated' : 'failed', found.message)
 }
 
-export function undecidedSelector(namespace: string | undefined): ImageOutcome {
-  return outcomeOf('unknown', missingNamespace(namespace), 'matchConstraints.namespaceSelector')
+export function findUndecidedSelector(namespace: string | undefined): ImageOutcome {
+  return getOutcome(
+    'unknown',
+    describeMissingNamespace(namespace),
+    'matchConstraints.namespaceSelector',
+  )
 }
 
-export function outcomeOf(
+export function getOutcome(
   status: ImageCheck['status'],
   message: string,
   check = 'matchConditions',
@@ -55,8 +59,8 @@ async function falseCondition(
   const policy = { ...prepared.policy, matchConstraints }
   for (const condition of prepared.matchConditions) {
     const alone = { ...prepared, policy, matchConditions: [condition] }
-    const { value, doubts } = await callCache.watch(() => matchConditions(alone, view))
-    if (value.status === 'unmatched' && !doubts.some(({ isGuess }) => isGuess))
+    const { value, unknownReasons } = await callCache.watch(() => matchConditions(alone, view))
+    if (value.status === 'unmatched' && !unknownReasons.some(({ isGuess }) => isGuess))
       return condition.name
   }
   return undefined

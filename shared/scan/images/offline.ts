@@ -3,12 +3,15 @@ import { STAND_IN_SETTINGS } from '../../policy/document/stand-in.ts'
 import type { ImageJudge } from '../ports.ts'
 
 /** Judges without a config and without the network. Undefined if there is no image policy. */
-export async function offlineImages(
+export async function createOfflineImages(
   documents: readonly InputObject[],
   now: number,
   namespace = 'default',
 ): Promise<ImageJudge | undefined> {
   if (documents.every(({ object }) => object.kind === 'PolicyException')) return undefined
-  const { imageJudge } = await import('./judge.ts')
-  return imageJudge(documents, { load: { ...STAND_IN_SETTINGS, defaultNamespace: namespace }, now })
+  const { createImageJudge } = await import('./judge.ts')
+  return createImageJudge(documents, {
+    load: { ...STAND_IN_SETTINGS, defaultNamespace: namespace },
+    now,
+  })
 }

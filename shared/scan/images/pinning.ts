@@ -21,8 +21,8 @@ import { hasDigest } from '../../policy/images.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import { NO_REGISTRY } from './doubts.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
+import { NO_REGISTRY } from './unknown.ts'
 
 /** Validate never sees a tag that mutate pins, so a tag that cannot be resolved here gets this. */
 const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
@@ -45,7 +45,7 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
   const asSent = viewOf(sent)
   const view = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
   const { request } = view
-  const pins = await pinsOf(view, run)
+  const pins = await getPins(view, run)
   const digests = new Map<string, string>()
   const unresolved = new Map<string, string>()
   const missing = new Map<string, string>()
@@ -77,7 +77,7 @@ export function notPinned(request: AdmissionRequest): PinnedRequest {
   return { known: request, judged: request, unresolved: new Map(), missing: new Map() }
 }
 
-async function pinsOf(view: RequestView, run: ScanRun): Promise<Pin[]> {
+async function getPins(view: RequestView, run: ScanRun): Promise<Pin[]> {
   const selected = await ofAllWebhooks(view.request, run)
   const pinning = selected.filter(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,

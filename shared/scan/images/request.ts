@@ -12,13 +12,13 @@ import { SEAL_TTL_MS } from '../../limits/seal.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { Examination } from './checks.ts'
-import { NO_REGISTRY, ScanCallCache } from './doubts.ts'
 import { examine } from './examine.ts'
-import { lookupsIn } from './lookups.ts'
-import { outcomeOf } from './matching.ts'
+import { createLookups } from './lookups.ts'
+import { getOutcome } from './matching.ts'
 import { notPinned, pinRequest } from './pinning.ts'
 import type { ImageOutcome, ImageSettings, ScanRun } from './types.ts'
-import { admissionRequest, type ImageWebhook, reachOf } from './webhooks.ts'
+import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
+import { getReach, type ImageWebhook, toAdmissionRequest } from './webhooks.ts'
 
 /** What all requests of a scan share. */
 export interface ImageDeployment {
@@ -43,9 +43,9 @@ export async function admitImages(
   // Without the stored object, any image may be new.
   const attributes =
     asked.isOldKnown === false ? { ...asked.request, oldObject: null } : asked.request
-  const sent = admissionRequest(attributes.resource, attributes)
-  const reach = reachOf(sent, asked, deployment.settings.cluster)
-  const start = engineFor(asked, deployment)
+  const sent = toAdmissionRequest(attributes.resource, attributes)
+  const reach = getReach(sent, asked, deployment.settings.cluster)
+  const start = getEngine(asked, deployment)
   const pinning =
     reach === 'called' ? await pinRequest(sent, start({ scope: 'ivpol' })) : notPinned(sent)
   const { known, judged, stored, unresolved, missing } = pinning
@@ -54,7 +54,7 @@ export async function admitImages(
     const { request, guess } =
       resource === attributes.resource
         ? { request: judged }
-        : converted(resource, { ...attributes, object: judged.object }, asked)
+        : convert(resource, { ...attributes, object: judged.object }, asked)
     const run = start(route)
     const callCache = new ScanCallCache(run, unresolved)
     const fixed = reach === 'called' ? guess : reach
@@ -82,15 +82,15 @@ async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, Ima
 }
 
 /** The request in another version. `guess` is the outcome if only a conversion webhook could tell. */
-function converted(
+function convert(
   resource: ServedResource,
   attributes: RequestAttributes,
   { context }: JudgedRequest,
 ) {
   const guesses: ImageOutcome[] = []
   const assume = (text: string) =>
-    guesses.push(outcomeOf('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
-  const request = admissionRequest(
+    guesses.push(getOutcome('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
+  const request = toAdmissionRequest(
     resource,
     convertedTo(resource, attributes, { ...context, assume }),
   )
@@ -115,12 +115,12 @@ function calledWebhooks(
 const NO_DEADLINE = new AbortController().signal
 
 /** Starts calls of an engine whose cluster is the request's. */
-function engineFor(
+function getEngine(
   asked: JudgedRequest,
   { settings, select }: ImageDeployment,
 ): (route: ImageWebhook['route']) => ScanRun {
   const { services, now, cluster } = settings
-  const client = { session: () => lookupsIn(asked.context.cluster) }
+  const client = { session: () => createLookups(asked.context.cluster) }
   const ports = createInstanceState({
     policies: [],
     live: async () => services?.live ?? Promise.reject(new TypeError(NO_REGISTRY)),

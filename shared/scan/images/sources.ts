@@ -12,7 +12,7 @@ const IMAGE_FIELD = /"image":"[^"]*"/g
 const known = new WeakMap<CheckedExpression, string>()
 
 /** The source of a validation, followed by those of the variables that it may read. */
-export function sourceOf({ validations, variables }: CompiledPolicy, index: number): string {
+export function getSource({ validations, variables }: CompiledPolicy, index: number): string {
   const root = validations[index]?.expression
   if (root === undefined) return ''
   const source = known.get(root) ?? withVariables(root, variables)
@@ -32,7 +32,7 @@ function withVariables(root: CheckedExpression, variables: CompiledPolicy['varia
 }
 
 /** The images that a validation is about: those of the lists that it names, such as `initContainers`. */
-export function imagesRead(
+export function findImagesRead(
   source: string,
   { prepared, images }: Finding,
   view: RequestView,

@@ -19,7 +19,7 @@ import { SAFE_NAMESPACES } from '../../webhook/safe-namespaces.ts'
 import { policySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
-import { undecidedSelector } from './matching.ts'
+import { findUndecidedSelector } from './matching.ts'
 import type { ImageOutcome, JudgedCluster } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */
@@ -32,7 +32,7 @@ export interface ImageWebhook {
 }
 
 /** Groups policies as `countersign webhooks` does. */
-export async function webhooksOf(
+export async function getWebhooks(
   policies: readonly CompiledPolicy[],
   cluster: JudgedCluster = {},
 ): Promise<ImageWebhook[]> {
@@ -56,7 +56,7 @@ export async function webhooksOf(
 }
 
 /** The request as a webhook receives it. */
-export function admissionRequest(
+export function toAdmissionRequest(
   matched: ServedResource,
   attributes: RequestAttributes,
 ): AdmissionRequest {
@@ -68,7 +68,7 @@ export function admissionRequest(
 }
 
 /** Whether the cluster calls our webhooks at all. A namespace that is not given has no break-glass label. */
-export function reachOf(
+export function getReach(
   request: AdmissionRequest,
   { context }: JudgedRequest,
   { webhooks = {} }: JudgedCluster = {},
@@ -83,5 +83,5 @@ export function reachOf(
   )
   if (isSafe === false || isSelected === false)
     return { skipped: `the webhooks leave namespace ${request.namespace} out` }
-  return isSelected ? 'called' : undecidedSelector(request.namespace)
+  return isSelected ? 'called' : findUndecidedSelector(request.namespace)
 }

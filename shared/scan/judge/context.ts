@@ -3,39 +3,39 @@ import { bareNamespace, givenNamespace } from '../../apiserver/server/cluster.ts
 import { pastContext } from '../../apiserver/server/stored.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/api-server.ts'
-import { namespaceDoubt } from './guesses.ts'
+import { describeUnknownNamespace } from './guesses.ts'
 
 /** The context of one request. It traces nothing, and turns every guess into a doubt. */
-export interface DoubtingContext extends ChainContext {
+export interface TrackingContext extends ChainContext {
   /** Keeps the first reason to distrust what is being evaluated. */
-  doubt(text: string): void
+  markUnknown(text: string): void
   /** That reason, if there was one since the last call. */
-  takeDoubt(): string | undefined
+  takeUnknownReason(): string | undefined
 }
 
-export function assumptionDoubt(text: string): string {
+export function describeAssumption(text: string): string {
   return `it would have to assume that ${text}`
 }
 
-export function doubtingContext(cluster: ClusterState, now: number): DoubtingContext {
+export function createTrackingContext(cluster: ClusterState, now: number): TrackingContext {
   let first: string | undefined
   let spent = 0
-  const doubt = (text: string) => {
+  const markUnknown = (text: string) => {
     first ??= text
   }
   return Object.assign(pastContext(cluster, now), {
     isTraced: false,
-    doubt,
-    takeDoubt() {
+    markUnknown,
+    takeUnknownReason() {
       const taken = first
       first = undefined
       return taken
     },
-    assume: (text: string) => doubt(assumptionDoubt(text)),
+    assume: (text: string) => markUnknown(describeAssumption(text)),
     namespace(name: string) {
       const given = givenNamespace(cluster, name)
       if (given || cluster.isComplete) return given
-      doubt(namespaceDoubt(name))
+      markUnknown(describeUnknownNamespace(name))
       return bareNamespace(name)
     },
     charge(cost: number) {

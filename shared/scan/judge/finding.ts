@@ -5,7 +5,7 @@ import { API_SERVER } from '../report.ts'
 export const SERVER_LABEL: StepLabel = { name: API_SERVER }
 
 /** A finding that names no field yet. */
-export function findingOf(
+export function createFinding(
   { name, parent, param, place }: StepLabel,
   verdict: UnplacedFinding['verdict'],
   check: string,

@@ -4,28 +4,28 @@ import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
 import type { JsonObject } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
-import { type GuessedFields, watched } from './watch.ts'
+import { type GuessedFields, watchReads } from './watch.ts'
 
-export const USER_DOUBT = 'it depends on who sends the request; give --user and --group'
-export const CLIENT_DOUBT =
+export const UNKNOWN_USER = 'it depends on who sends the request; give --user and --group'
+export const UNKNOWN_CLIENT =
   'it depends on the options that the client sends; countersign simulate sends those of kubectl'
-export const REMOVAL_DOUBT =
+export const UNKNOWN_REMOVAL =
   'it fails if the update removes stored fields that the manifest lacks (give the previous manifest with --old)'
-export const OLD_DOUBT = 'it depends on the stored object; give that with --old'
+export const UNKNOWN_OLD_OBJECT = 'it depends on the stored object; give that with --old'
 
-export function namespaceDoubt(name: string): string {
+export function describeUnknownNamespace(name: string): string {
   return `it depends on namespace ${name}; give its Namespace`
 }
 
 /** A Namespace of which only the name is known. */
-export function guessedNamespace(name: string, onRead: () => void): JsonObject {
+export function guessNamespace(name: string, onRead: () => void): JsonObject {
   const { spec = {}, status = {} } = bareNamespace(name)
-  const labels = watched(
+  const labels = watchReads(
     { [NAMESPACE_NAME_LABEL]: name },
     (key) => key !== NAMESPACE_NAME_LABEL,
     onRead,
   )
-  const metadata = watched({ name, labels }, (key) => key !== 'name' && key !== 'labels', onRead)
+  const metadata = watchReads({ name, labels }, (key) => key !== 'name' && key !== 'labels', onRead)
   return { metadata, spec, status }
 }
 
@@ -77,7 +77,7 @@ const DEPENDENCIES: readonly Dependency[] = [
 ]
 
 /** The fields of a new object that the chain had to make up, or left empty for want of an object. */
-export function guessedFields(
+export function findGuessedFields(
   request: RequestAttributes,
   written: JsonObject,
   cluster: ClusterState,
@@ -97,14 +97,14 @@ function fromClass(dependency: Dependency, spec: JsonObject, cluster: ClusterSta
   const { kind, source, reference, ifNamed, ifUnnamed } = dependency
   const name = fieldAt(spec, reference)
   if (typeof name !== 'string') {
-    const doubt = `it depends on the cluster's default ${kind}; give that, set spec.${reference}, or use --complete if there is none`
-    return { parent: ['spec'], keys: ifUnnamed, doubt }
+    const unknownReason = `it depends on the cluster's default ${kind}; give that, set spec.${reference}, or use --complete if there is none`
+    return { parent: ['spec'], keys: ifUnnamed, unknownReason }
   }
   const isKnown = /^system-(node|cluster)-critical$/.test(name) || cluster.get(source, '', name)
   return {
     parent: ['spec'],
     keys: isKnown ? [] : ifNamed,
-    doubt: `it depends on ${kind} ${name}; give it`,
+    unknownReason: `it depends on ${kind} ${name}; give it`,
   }
 }
 
@@ -113,8 +113,8 @@ function fromAccount(spec: JsonObject, namespace: string, cluster: ClusterState)
   const isKnown =
     spec.imagePullSecrets ??
     cluster.get({ group: '', resource: 'serviceaccounts' }, namespace, name)
-  const doubt = `it depends on the pull secrets of ServiceAccount ${namespace}/${name}; give it`
-  return { parent: ['spec'], keys: isKnown ? [] : ['imagePullSecrets'], doubt }
+  const unknownReason = `it depends on the pull secrets of ServiceAccount ${namespace}/${name}; give it`
+  return { parent: ['spec'], keys: isKnown ? [] : ['imagePullSecrets'], unknownReason }
 }
 
 function drawnPorts(
@@ -125,10 +125,10 @@ function drawnPorts(
   const chosen = [written, old]
     .flatMap((each) => objectsAt(each, 'spec', 'ports'))
     .map(({ nodePort }) => nodePort)
-  const doubt = 'it depends on the node port that the API server picks; set nodePort'
+  const unknownReason = 'it depends on the node port that the API server picks; set nodePort'
   return objectsAt(spec, 'ports').flatMap(({ nodePort }, index) =>
     nodePort && !chosen.includes(nodePort)
-      ? [{ parent: ['spec', 'ports', index], keys: ['nodePort'], doubt }]
+      ? [{ parent: ['spec', 'ports', index], keys: ['nodePort'], unknownReason }]
       : [],
   )
 }

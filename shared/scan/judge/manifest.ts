@@ -5,13 +5,13 @@ import { stepsOf } from '../../apiserver/input/objects.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import type { ChainRequest } from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
-import { asWritten } from '../blame/written.ts'
+import { toWrittenFields } from '../attribution/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FailingField } from '../report.ts'
-import { doubtingContext } from './context.ts'
-import { findingOf, SERVER_LABEL } from './finding.ts'
-import { REMOVAL_DOUBT } from './guesses.ts'
+import { createTrackingContext } from './context.ts'
+import { createFinding, SERVER_LABEL } from './finding.ts'
+import { UNKNOWN_REMOVAL } from './guesses.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
 import type { ScanServer, ServedRequest } from './server.ts'
@@ -87,7 +87,7 @@ export class ManifestJudge {
     const hear: Hear = (judgement, via) => {
       if (judgement.verdict !== 'fail' || decided.has(judgement.policy)) return
       const fields = judgement.fields.map(({ path }) => ({ path }))
-      const message = `${REMOVAL_DOUBT}: ${judgement.message}`
+      const message = `${UNKNOWN_REMOVAL}: ${judgement.message}`
       verdicts.add({ ...judgement, verdict: 'unknown', message, fields }, via)
     }
     await this.#ask({ ...served, findings: [], seen: { ...served.seen, object } }, asks, hear)
@@ -103,9 +103,9 @@ export class ManifestJudge {
     for (const finding of served.findings) hear(finding)
     if (seen === undefined) return undefined
     const { chain, images } = this.#cluster
-    const context = doubtingContext(chain.cluster, this.#settings.now)
-    const watch: JudgedRequest['watch'] = (request, doubt) =>
-      withWatches(request, served, { cluster: chain.cluster, doubt })
+    const context = createTrackingContext(chain.cluster, this.#settings.now)
+    const watch: JudgedRequest['watch'] = (request, markUnknown) =>
+      withWatches(request, served, { cluster: chain.cluster, markUnknown })
     const { judgements = [], pinned } =
       (images &&
         (await images.judge({ request: seen, context, isUserKnown, isOldKnown, asks, watch }))) ??
@@ -120,11 +120,11 @@ export class ManifestJudge {
       for (const invocation of due) for (const each of judge.judge(invocation)) hear(each)
     } catch (thrown) {
       if (!(thrown instanceof StatusError)) throw thrown
-      hear(findingOf(SERVER_LABEL, 'unknown', 'policies', thrown.message))
+      hear(createFinding(SERVER_LABEL, 'unknown', 'policies', thrown.message))
     }
     for (const each of matched) hear(each)
     for (const each of judgements)
-      hear(withFields(each, (fields) => asWritten(fields, seen.object ?? {}, written)))
+      hear(withFields(each, (fields) => toWrittenFields(fields, seen.object ?? {}, written)))
     return { request, context, isUserKnown, asks, watch }
   }
 
@@ -143,7 +143,7 @@ export class ManifestJudge {
     }
     for (const { request: sent, object, template } of controllerRequests({ object: owner }, view)) {
       const inOwner = (fields: readonly FailingField[]) =>
-        asWritten(
+        toWrittenFields(
           fields.map((each) => inTemplate(each, template, owner)),
           owner,
           written,

@@ -1,47 +1,48 @@
 import type { ScanCluster } from '../cluster/load.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
-import type { ScanRemarks } from '../remarks.ts'
 import { isFailing, type ScanReport } from '../report.ts'
 import { hasMatched, type ScanTally } from './tally.ts'
 
 /** The report, with everything that would otherwise make an empty scan look like a pass. */
-export function reportOf(
+export function buildReport(
   input: ScanInput,
   cluster: ScanCluster,
   tally: ScanTally,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): ScanReport {
   const result = tally.result()
   const hasPolicies = cluster.policies.length > 0
   if (cluster.knownPolicies.length === 0 && !cluster.images?.errors.length)
-    remarks.addError(
+    diagnostics.addError(
       'no policies were found: give them with --policies or --library, or put them among the files',
     )
-  else if (!hasPolicies) remarks.addError('none of the policies is left to judge with')
-  if (tally.size === 0) remarks.addError('no objects were found to judge')
-  else if (hasPolicies) tellUnmatched(cluster, tally, remarks)
-  const { errors, notices } = remarks
+  else if (!hasPolicies) diagnostics.addError('none of the policies is left to judge with')
+  if (tally.size === 0) diagnostics.addError('no objects were found to judge')
+  else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics)
+  const { errors, notices } = diagnostics
   const report = { files: input.files.map(({ name }) => name), ...result, faults: errors, notices }
   const { isStrict, failsOnWarnings } = input
-  return { exitCode: exitCodeOf(report, input), isStrict, failsOnWarnings, ...report }
+  return { exitCode: getExitCode(report, input), isStrict, failsOnWarnings, ...report }
 }
 
-function tellUnmatched(
+function reportUnmatched(
   { libraryPolicies, sourceFiles }: ScanCluster,
   tally: ScanTally,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): void {
   const unused = tally.result().policies.filter(({ counts }) => !hasMatched(counts))
   const own = unused.filter(({ name }) => !libraryPolicies.has(name))
   for (const { name, place } of own)
-    remarks.notice('unused-policy', `policy ${name} matched no object`, place)
+    diagnostics.notice('unused-policy', `policy ${name} matched no object`, place)
   const others = unused.length - own.length
-  if (others > 0) remarks.notice('info', `${others} of the libraries' policies matched no object`)
+  if (others > 0)
+    diagnostics.notice('info', `${others} of the libraries' policies matched no object`)
   for (const place of tally.uncovered.filter(({ file }) => !sourceFiles.has(file)))
-    remarks.notice('uncovered-file', 'no policy is about this file', place)
+    diagnostics.notice('uncovered-file', 'no policy is about this file', place)
 }
 
-function exitCodeOf(
+function getExitCode(
   { faults: errors, notices, counts }: Omit<ScanReport, 'exitCode'>,
   { isStrict, failsOnWarnings }: ScanInput,
 ): ScanReport['exitCode'] {

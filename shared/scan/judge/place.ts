@@ -3,7 +3,7 @@ import type { JsonObject } from '../../json.ts'
 import type { ScanManifest } from '../input.ts'
 import type { ScanFinding, ScannedObject } from '../report.ts'
 import { isAbsent } from './absent.ts'
-import { secretMask } from './secret.ts'
+import { createSecretMask } from './secret.ts'
 import type { FollowedFinding } from './verdicts.ts'
 
 /** What a report calls a manifest, and where it stands. */
@@ -27,7 +27,8 @@ export function placeFindings(
   stored: JsonObject | undefined,
 ): ScanFinding[] {
   const { object } = manifest
-  const mask = object.kind === 'Secret' && all.length > 0 ? secretMask(object, stored) : undefined
+  const mask =
+    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : undefined
   return all.map(({ finding, via }) => {
     const { verdict, policy, binding, param, check, checkPlace } = finding
     const message = mask ? mask(finding.message) : finding.message

@@ -14,20 +14,20 @@ import {
 } from '../../apiserver/policies/validate.ts'
 import { convertedTo } from '../../apiserver/review.ts'
 import type { JsonObject } from '../../json.ts'
-import { findFailingFields } from '../blame/fields.ts'
-import { asWritten } from '../blame/written.ts'
+import { findFailingFields } from '../attribution/fields.ts'
+import { toWrittenFields } from '../attribution/written.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
-import type { DoubtingContext } from './context.ts'
-import { findingOf } from './finding.ts'
-import { guessedNamespace, namespaceDoubt } from './guesses.ts'
+import type { TrackingContext } from './context.ts'
+import { createFinding } from './finding.ts'
+import { describeUnknownNamespace, guessNamespace } from './guesses.ts'
 
 /** Evaluates ValidatingAdmissionPolicies on one request, whose guessed parts are watched. */
 export class PolicyJudge {
   readonly #request: RequestAttributes
   readonly #written: JsonObject
-  readonly #context: DoubtingContext
+  readonly #context: TrackingContext
 
-  constructor(request: RequestAttributes, written: JsonObject, context: DoubtingContext) {
+  constructor(request: RequestAttributes, written: JsonObject, context: TrackingContext) {
     this.#request = request
     this.#written = written
     this.#context = context
@@ -37,30 +37,31 @@ export class PolicyJudge {
   judge(invocation: PolicyInvocation): PolicyJudgement[] {
     const { matched, params, label, policy } = invocation
     const context = this.#context
-    context.takeDoubt()
+    context.takeUnknownReason()
     const request = convertedTo(matched, this.#request, context)
-    const unconverted = context.takeDoubt()
+    const unconverted = context.takeUnknownReason()
     if (unconverted !== undefined)
-      return [findingOf(label, 'unknown', 'matchConstraints', unconverted)]
+      return [createFinding(label, 'unknown', 'matchConstraints', unconverted)]
     const input = { matched, request, params, namespace: this.#namespace }
     const found = validate(policy.programs, input, this.#evaluator(invocation))
-    const doubt = context.takeDoubt()
-    if (doubt === undefined) return this.#verdicts(invocation, found, input)
+    const unknownReason = context.takeUnknownReason()
+    if (unknownReason === undefined) return this.#verdicts(invocation, found, input)
     const unknown = this.#undecided(invocation, input)
     if (unknown[0]?.check === 'matchConditions') return unknown
     const isCertain = ({ name }: PolicyFailure) =>
       name.startsWith('validations[') && !unknown.some(({ check }) => check === name)
     const failures = found.failures.filter(isCertain)
     const other = found.failures.find(({ name }) => !name.startsWith('validations['))
-    if (other !== undefined) unknown.push(findingOf(label, 'unknown', other.name, doubt))
+    if (other !== undefined)
+      unknown.push(createFinding(label, 'unknown', other.name, unknownReason))
     return [...this.#verdicts(invocation, { ...found, failures }, input), ...unknown]
   }
 
   readonly #namespace = (): JsonObject | null => {
     const { resource, namespace } = this.#request
-    const { cluster, doubt } = this.#context
+    const { cluster, markUnknown } = this.#context
     return resource.isNamespaced && !cluster.isComplete && !cluster.get(NAMESPACES, '', namespace)
-      ? guessedNamespace(namespace, () => doubt(namespaceDoubt(namespace)))
+      ? guessNamespace(namespace, () => markUnknown(describeUnknownNamespace(namespace)))
       : namespaceSupplier(this.#request, this.#context)()
   }
 
@@ -74,9 +75,11 @@ export class PolicyJudge {
     const alone = (check: string, validations: PolicyPrograms['validations']) => {
       const programs = { ...policy.programs, validations, messages: [], annotations: [] }
       validate(programs, input, this.#evaluator(invocation))
-      const doubt = this.#context.takeDoubt()
+      const unknownReason = this.#context.takeUnknownReason()
       const place = policy.places(`spec.${check}`)
-      return doubt === undefined ? [] : [findingOf({ ...label, place }, 'unknown', check, doubt)]
+      return unknownReason === undefined
+        ? []
+        : [createFinding({ ...label, place }, 'unknown', check, unknownReason)]
     }
     const conditions = alone('matchConditions', [])
     if (conditions.length > 0) return conditions
@@ -107,12 +110,17 @@ export class PolicyJudge {
     const { name, index, message } = failure
     const { programs, places } = policy
     const { object } = input.request
-    const finding = findingOf(label, isDenying(failure, binding) ? 'fail' : 'warn', name, message)
+    const finding = createFinding(
+      label,
+      isDenying(failure, binding) ? 'fail' : 'warn',
+      name,
+      message,
+    )
     const validation = programs.validations[index]
     const isValidation = validation?.name === name
     finding.checkPlace = places(isValidation ? validation.path : `spec.${name}`)
     if (isValidation && object !== null)
-      finding.fields = asWritten(
+      finding.fields = toWrittenFields(
         findFailingFields({ programs, index, input, context: this.#context }),
         object,
         this.#written,

@@ -8,26 +8,26 @@ import { hasLastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
-import { objectsIn } from '../cluster/gather.ts'
+import { listObjects } from '../cluster/gather.ts'
 import type { ScanCluster } from '../cluster/load.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
-import type { ScanRemarks } from '../remarks.ts'
 import type { ScanRequest } from './server.ts'
 
 /** Turns manifests into the requests that kubectl would send. */
 export class ScanClient {
   readonly #input: ScanInput
   readonly #catalog: Catalog
-  readonly #remarks: ScanRemarks
+  readonly #diagnostics: ScanDiagnostics
   readonly #old = new Map<string, JsonObject>()
   readonly #anybody = userNamed()
   #hasUsedOld = false
 
-  constructor(input: ScanInput, { chain, live }: ScanCluster, remarks: ScanRemarks) {
+  constructor(input: ScanInput, { chain, live }: ScanCluster, diagnostics: ScanDiagnostics) {
     this.#input = input
     this.#catalog = chain.cluster.catalog
-    this.#remarks = remarks
-    for (const each of objectsIn(input.old ?? [], remarks)) this.#addOld(each)
+    this.#diagnostics = diagnostics
+    for (const each of listObjects(input.old ?? [], diagnostics)) this.#addOld(each)
     for (const { object } of live) {
       const identity = identityOf(this.#inScope(object))
       if (!this.#old.has(identity)) this.#old.set(identity, object)
@@ -43,14 +43,17 @@ export class ScanClient {
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
       const isKind = hasPath && thrown.path === 'kind'
       const advice = isKind ? `, or leave it out with --skip-kind ${stringAt(object, 'kind')}` : ''
-      this.#remarks.addError(thrown.message + advice, input.locate?.(hasPath ? thrown.path : ''))
+      this.#diagnostics.addError(
+        thrown.message + advice,
+        input.locate?.(hasPath ? thrown.path : ''),
+      )
       return undefined
     }
   }
 
   finish(): void {
     if (this.#hasUsedOld || !this.#input.old?.length) return
-    this.#remarks.notice(
+    this.#diagnostics.notice(
       'assumed',
       'every object is new, as none has the kind, namespace and name of one in --old',
     )
@@ -84,7 +87,7 @@ export class ScanClient {
     if (nameOf(object) === '') return
     if (isJsonEqual(this.#old.get(identity) ?? object, object)) this.#old.set(identity, object)
     else
-      this.#remarks.addError(
+      this.#diagnostics.addError(
         `--old has two different versions of ${nameOf(object)}`,
         locate?.('metadata.name'),
       )

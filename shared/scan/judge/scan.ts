@@ -1,13 +1,13 @@
-import { isOfKinds, isRule, kindOf } from '../cluster/kinds.ts'
+import { getKind, isOfKinds, isRule } from '../cluster/kinds.ts'
 import { loadCluster, type ScanCluster } from '../cluster/load.ts'
+import { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanPorts } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
-import { ScanRemarks } from '../remarks.ts'
 import type { ScanReport } from '../report.ts'
-import { loadWaivers, type Waivers } from '../waivers/waivers.ts'
+import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { ManifestJudge } from './manifest.ts'
-import { reportOf } from './outcome.ts'
+import { buildReport } from './outcome.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import { ScanServer, type ServedRequest } from './server.ts'
@@ -19,12 +19,12 @@ const OBJECTS_AT_ONCE = 8
 /** Judges every manifest of the files. Bad input is part of the report, and is never thrown. */
 export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<ScanReport> {
   const { now } = ports
-  const remarks = new ScanRemarks()
-  remarks.take(input)
-  const cluster = await loadCluster(input, ports, remarks)
-  const waivers = await waiversOf(input, cluster, now)
-  const client = new ScanClient(input, cluster, remarks)
-  const server = new ScanServer(cluster.chain, now, remarks)
+  const diagnostics = new ScanDiagnostics()
+  diagnostics.take(input)
+  const cluster = await loadCluster(input, ports, diagnostics)
+  const suppressions = await getSuppressions(input, cluster, now)
+  const client = new ScanClient(input, cluster, diagnostics)
+  const server = new ScanServer(cluster.chain, now, diagnostics)
   const judge = new ManifestJudge(cluster, server, {
     now,
     hasControllers: input.hasControllers !== false,
@@ -32,7 +32,7 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   })
   const tally = new ScanTally(cluster.policies)
   const waiting: Waiting[] = []
-  for (const { manifest, files, isFromHelm } of manifestsOf(input, remarks)) {
+  for (const { manifest, files, isFromHelm } of getManifests(input, diagnostics)) {
     await ports.progress?.({ objects: tally.size, files })
     const request = client.requestOf(manifest, isFromHelm)
     if (request === undefined) continue
@@ -40,12 +40,12 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
     server.keep(served)
     waiting.push({ manifest, served })
     if (!cluster.images || waiting.length === OBJECTS_AT_ONCE)
-      await judgeAll(waiting.splice(0), judge, waivers, tally, remarks)
+      await judgeAll(waiting.splice(0), judge, suppressions, tally, diagnostics)
   }
-  await judgeAll(waiting, judge, waivers, tally, remarks)
+  await judgeAll(waiting, judge, suppressions, tally, diagnostics)
   client.finish()
-  remarks.take(waivers.finish())
-  return reportOf(input, cluster, tally, remarks)
+  diagnostics.take(suppressions.finish())
+  return buildReport(input, cluster, tally, diagnostics)
 }
 
 interface Waiting {
@@ -57,19 +57,19 @@ interface Waiting {
 async function judgeAll(
   waiting: readonly Waiting[],
   judge: ManifestJudge,
-  waivers: Waivers,
+  suppressions: Suppressions,
   tally: ScanTally,
-  remarks: ScanRemarks,
+  diagnostics: ScanDiagnostics,
 ): Promise<void> {
   const judged = await Promise.all(
     waiting.map(async (each) => [each, await judge.judge(each.served)] as const),
   )
   for (const [{ manifest, served }, { verdicts, asked, deadEnd }] of judged) {
-    if (deadEnd) remarks.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
+    if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
     const object = identify(manifest, served.sent.namespace ?? '')
     const placed = placeFindings(verdicts.findings, manifest, served.sent.stored)
     tally.add({
-      findings: waivers.apply(manifest, object, placed, asked),
+      findings: suppressions.apply(manifest, object, placed, asked),
       ...object,
       template: manifest.template,
       ...verdicts.others,
@@ -78,28 +78,28 @@ async function judgeAll(
 }
 
 /** The manifests to judge, each with the number of files that are done. */
-function* manifestsOf(input: ScanInput, remarks: ScanRemarks) {
+function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
   const skipped = new Map<string, number>()
   for (const [files, file] of input.files.entries()) {
     const isFromHelm = /^# Source: /m.test(file.text)
     for (const each of readManifests(file)) {
-      if (!('object' in each)) remarks.addError(each.message, each.place)
+      if (!('object' in each)) diagnostics.addError(each.message, each.place)
       else if (isOfKinds(each.input, input.skipKinds))
-        skipped.set(kindOf(each.input), (skipped.get(kindOf(each.input)) ?? 0) + 1)
+        skipped.set(getKind(each.input), (skipped.get(getKind(each.input)) ?? 0) + 1)
       else if (!isRule(each.input)) yield { manifest: each, files, isFromHelm }
     }
   }
   for (const [kind, count] of skipped)
-    remarks.notice('info', `--skip-kind leaves out ${count} of kind ${kind}`)
+    diagnostics.notice('info', `--skip-kind leaves out ${count} of kind ${kind}`)
 }
 
-function waiversOf(
+function getSuppressions(
   { baseline, files, skipKinds }: ScanInput,
   cluster: ScanCluster,
   now: number,
-): Promise<Waivers> {
+): Promise<Suppressions> {
   const applied = new Set(cluster.policies.map(({ name }) => name))
-  return loadWaivers({
+  return loadSuppressions({
     exceptions: cluster.exceptions,
     baseline,
     policies: cluster.knownPolicies,

@@ -6,7 +6,7 @@ import type { JsonObject } from '../../json.ts'
 const MIN_HIDDEN_CHARS = 6
 
 /** Takes a Secret's values out of the messages about it: a `messageExpression` can quote them. */
-export function secretMask(
+export function createSecretMask(
   ...versions: readonly (JsonObject | undefined)[]
 ): (message: string) => string {
   const textsAt = (field: string) =>

@@ -8,8 +8,8 @@ import {
 } from '../../apiserver/policies/select.ts'
 import type { PolicyInForce } from '../cluster/bindings.ts'
 import type { PolicyJudgement } from '../ports.ts'
-import type { DoubtingContext } from './context.ts'
-import { findingOf } from './finding.ts'
+import type { TrackingContext } from './context.ts'
+import { createFinding } from './finding.ts'
 
 /** Kinds of request whose matching policies are remembered. A repository has a few per namespace. */
 const MAX_REMEMBERED_SELECTIONS = 1024
@@ -46,7 +46,7 @@ export class PolicySelector {
   select(
     request: RequestAttributes,
     isOldKnown: boolean,
-    context: DoubtingContext,
+    context: TrackingContext,
   ): SelectedPolicies {
     const key = `${isOldKnown} ${this.#keyOf(request)}`
     const known = this.#known.get(key)
@@ -79,29 +79,30 @@ export class PolicySelector {
 function selectOne(
   applied: PolicyInForce,
   request: RequestAttributes,
-  context: DoubtingContext,
+  context: TrackingContext,
 ): (PolicyInvocation | PolicyJudgement)[] {
   const { policy } = applied
-  context.takeDoubt()
+  context.takeUnknownReason()
   const selections = selectPolicies({ policies: [policy], orphans: [] }, request, context)
   const isMatched = selections.some(({ status }) => status !== 'skipped')
-  const doubt = context.takeDoubt() ?? (isMatched ? applied.doubt : undefined)
-  if (doubt === undefined) return selections.map(settle)
+  const unknownReason =
+    context.takeUnknownReason() ?? (isMatched ? applied.unknownReason : undefined)
+  if (unknownReason === undefined) return selections.map(settle)
   const [binding] = policy.bindings
   // The policy is matched first, but its binding may rule the request out without any guess.
   const match = binding?.criteria && matchRequest(binding.criteria, request, context)
   // An unknown paramKind refuses requests before any binding is looked at.
   const reachesBinding = policy.paramKind === undefined || policy.paramKind.resource !== undefined
-  const isCertain = context.takeDoubt() === undefined && reachesBinding
+  const isCertain = context.takeUnknownReason() === undefined && reachesBinding
   if (isCertain && match?.isMatch === false)
     return [{ verdict: 'skip', policy: policy.name, reason: `in the binding, ${match.reason}` }]
   const label = { name: policy.name, parent: binding?.name ?? '', place: binding?.place }
-  return [findingOf(label, 'unknown', 'binding', doubt)]
+  return [createFinding(label, 'unknown', 'binding', unknownReason)]
 }
 
 function settle(selection: PolicySelection): PolicyInvocation | PolicyJudgement {
   if (selection.status === 'run') return selection
   const { label, reason, error } = selection
   if (error === undefined) return { verdict: 'skip', policy: label.name, reason }
-  return findingOf(label, 'fail', 'binding', error)
+  return createFinding(label, 'fail', 'binding', error)
 }

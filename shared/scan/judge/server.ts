@@ -18,10 +18,10 @@ import type {
   ChainResult,
 } from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { UnplacedFinding } from '../ports.ts'
-import type { ScanRemarks } from '../remarks.ts'
-import { assumptionDoubt } from './context.ts'
-import { findingOf, SERVER_LABEL } from './finding.ts'
+import { describeAssumption } from './context.ts'
+import { createFinding, SERVER_LABEL } from './finding.ts'
 import { withWatches } from './watched-request.ts'
 
 /** A request, and how much of it the input has given. */
@@ -48,15 +48,15 @@ const QUOTAS = { group: '', resource: 'resourcequotas' }
 export class ScanServer {
   readonly #chain: AdmissionChain
   readonly #now: number
-  readonly #remarks: ScanRemarks
+  readonly #diagnostics: ScanDiagnostics
   readonly #answer = createScriptedClient({})
   /** Scanned objects that leave less for later ones, by resource and storage key. */
   readonly #rivals = new Map<string, Map<string, JsonObject>>()
 
-  constructor(chain: AdmissionChain, now: number, remarks: ScanRemarks) {
+  constructor(chain: AdmissionChain, now: number, diagnostics: ScanDiagnostics) {
     this.#chain = chain
     this.#now = now
-    this.#remarks = remarks
+    this.#diagnostics = diagnostics
   }
 
   async serve({
@@ -75,38 +75,44 @@ export class ScanServer {
       seen: undefined,
       findings: [],
     }
-    const doubts = new Set<string>()
+    const unknownReasons = new Set<string>()
     const observer: ChainObserver = {
       mutating: (request) =>
         withWatches(request, served, {
           cluster: this.#chain.cluster,
-          doubt: (text) => doubts.add(text),
+          markUnknown: (text) => unknownReasons.add(text),
         }),
       validating(request) {
         served.seen = request
       },
       invalid(path, message) {
         const fields = path === '' ? [] : [{ path: stepsOf(path, written) }]
-        served.findings.push({ ...findingOf(SERVER_LABEL, 'fail', 'validation', message), fields })
+        served.findings.push({
+          ...createFinding(SERVER_LABEL, 'fail', 'validation', message),
+          fields,
+        })
       },
       assumed: (text, stage) => {
-        if (stage === 'mutating-policy') doubts.add(assumptionDoubt(text))
-        else this.#remarks.notice('assumed', text)
+        if (stage === 'mutating-policy') unknownReasons.add(describeAssumption(text))
+        else this.#diagnostics.notice('assumed', text)
       },
     }
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit(sent, ports, this.#without(sent))
     this.#assumeNamespace(sent)
-    const [doubt] = doubts
-    if (doubt !== undefined && result.steps.some(({ stage }) => stage === 'mutating-policy')) {
-      const message = `a MutatingAdmissionPolicy may change the object: ${doubt}`
+    const [unknownReason] = unknownReasons
+    if (
+      unknownReason !== undefined &&
+      result.steps.some(({ stage }) => stage === 'mutating-policy')
+    ) {
+      const message = `a MutatingAdmissionPolicy may change the object: ${unknownReason}`
       return {
         ...served,
         seen: undefined,
-        findings: [findingOf(SERVER_LABEL, 'unknown', 'mutation', message)],
+        findings: [createFinding(SERVER_LABEL, 'unknown', 'mutation', message)],
       }
     }
-    if (served.findings.length === 0) served.findings = objectionsIn(result)
+    if (served.findings.length === 0) served.findings = findObjections(result)
     return served
   }
 
@@ -125,7 +131,7 @@ export class ScanServer {
     const { isComplete, get } = this.#chain.cluster
     if (!namespace || isComplete || SYSTEM_NAMESPACES.has(namespace)) return
     if (!get(NAMESPACES, '', namespace))
-      this.#remarks.notice('assumed', namespaceAssumption(namespace))
+      this.#diagnostics.notice('assumed', namespaceAssumption(namespace))
   }
 
   /** The cluster may hold the very object that is scanned, which must not stand in its own way. */
@@ -151,15 +157,15 @@ export class ScanServer {
   }
 }
 
-function objectionsIn({
+function findObjections({
   status,
   steps,
   refusedAt,
   warnings,
   verdict,
 }: ChainResult): UnplacedFinding[] {
-  const findings = warnings.map((text) => findingOf(SERVER_LABEL, 'warn', 'warning', text))
+  const findings = warnings.map((text) => createFinding(SERVER_LABEL, 'warn', 'warning', text))
   if (verdict === 'admitted') return findings
   const stage = steps[refusedAt ?? -1]?.name ?? 'request'
-  return [findingOf(SERVER_LABEL, 'fail', stage, status.message), ...findings]
+  return [createFinding(SERVER_LABEL, 'fail', stage, status.message), ...findings]
 }

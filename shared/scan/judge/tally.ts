@@ -22,7 +22,7 @@ const SERVER: ScanPolicy = {
 /** Counts verdicts, and keeps as many objects as a report can hold. */
 export class ScanTally {
   readonly #policies: ReadonlyMap<string, ScanReport['policies'][number]>
-  readonly #counts = noCounts()
+  readonly #counts = createCounts()
   readonly #objects: ScannedObject[] = []
   /** Whether a policy had anything to say about each file, and its first object. */
   readonly #files = new Map<string, ScannedObject['place'] | 'covered'>()
@@ -31,7 +31,7 @@ export class ScanTally {
 
   constructor(policies: readonly ScanPolicy[]) {
     this.#policies = new Map(
-      [...policies, SERVER].map((each) => [each.name, { ...each, counts: noCounts() }]),
+      [...policies, SERVER].map((each) => [each.name, { ...each, counts: createCounts() }]),
     )
   }
 
@@ -49,9 +49,9 @@ export class ScanTally {
     let verdict: ScannedObject['verdict'] = passed.length > 0 ? 'pass' : 'skip'
     for (const policy of passed) this.#count(policy, 'pass')
     for (const { policy } of skipped) this.#count(policy, 'skip')
-    for (const [policy, standing] of standingsOf(findings)) {
+    for (const [policy, standing] of getStandings(findings)) {
       this.#count(policy, standing)
-      if (standing !== 'waived') verdict = worseOf(verdict, standing)
+      if (standing !== 'waived') verdict = pickWorse(verdict, standing)
     }
     const isCovered =
       passed.length > 0 ||
@@ -96,18 +96,18 @@ export function hasMatched(counts: VerdictCounts): boolean {
   return WORST_FIRST.some((each) => each !== 'skip' && counts[each] > 0)
 }
 
-function standingsOf(findings: readonly ScanFinding[]): Map<string, Standing> {
+function getStandings(findings: readonly ScanFinding[]): Map<string, Standing> {
   const standings = new Map<string, Standing>()
   for (const { policy, verdict, waiver } of findings) {
-    standings.set(policy, worseOf(standings.get(policy) ?? 'skip', waiver ? 'waived' : verdict))
+    standings.set(policy, pickWorse(standings.get(policy) ?? 'skip', waiver ? 'waived' : verdict))
   }
   return standings
 }
 
-function worseOf<Each extends Standing>(a: Each, b: Each): Each {
+function pickWorse<Each extends Standing>(a: Each, b: Each): Each {
   return WORST_FIRST.indexOf(a) <= WORST_FIRST.indexOf(b) ? a : b
 }
 
-function noCounts(): VerdictCounts {
+function createCounts(): VerdictCounts {
   return { pass: 0, fail: 0, warn: 0, skip: 0, unknown: 0, waived: 0 }
 }

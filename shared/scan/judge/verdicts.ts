@@ -23,7 +23,7 @@ export class ObjectVerdicts {
     const { policy } = judgement
     const known = this.#policies.get(policy)
     if (judgement.verdict === 'skip') {
-      if (known === undefined) this.#policies.set(policy, skipOf(judgement))
+      if (known === undefined) this.#policies.set(policy, getSkip(judgement))
     } else if (judgement.verdict === 'pass') {
       if (known !== 'found') this.#policies.set(policy, 'passed')
     } else if (via === undefined || !this.#repeats(judgement, via)) {
@@ -70,7 +70,7 @@ function isSamePath(one: FieldSteps, other: FieldSteps): boolean {
 /** Thousands of objects are skipped by the same judgement, and share one entry for it. */
 const skips = new WeakMap<SkippedPolicy, SkippedPolicy>()
 
-function skipOf(judgement: SkippedPolicy): SkippedPolicy {
+function getSkip(judgement: SkippedPolicy): SkippedPolicy {
   const known = skips.get(judgement)
   if (known !== undefined) return known
   const skip = { policy: judgement.policy, reason: judgement.reason }

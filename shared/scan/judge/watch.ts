@@ -7,7 +7,7 @@ import type { FieldSteps } from '../report.ts'
  * The same members, but `onRead` is told when one that `isGuessed` is read or tested for, and when
  * all are listed. Searching an expression's text instead would also find the branches it never took.
  */
-export function watched<Value extends object>(
+export function watchReads<Value extends object>(
   value: Value,
   isGuessed: (key: string) => boolean,
   onRead: (key?: string) => void,
@@ -32,22 +32,23 @@ export interface GuessedFields {
   parent: FieldSteps
   keys: readonly string[]
   /** What a check that reads one of them is told. */
-  doubt: string
+  unknownReason: string
 }
 
 /** A copy of an object that tells when a guessed field is read. */
 export function withWatchedFields(
   object: JsonObject,
   guesses: readonly GuessedFields[],
-  onRead: (doubt: string) => void,
+  onRead: (unknownReason: string) => void,
 ): JsonObject {
   let copy = object
   // Every read pays for each proxy that it passes, so guesses of one parent share theirs.
   for (const siblings of groupsOf(guesses, ({ parent }) => parent.join())) {
     const guessOf = (key: string | undefined) =>
       siblings.findLast(({ keys }) => key === undefined || keys.includes(key))
-    const tell = (key?: string) => onRead((guessOf(key) ?? siblings[0]).doubt)
-    const watch = (holder: JsonObject) => watched(holder, (key) => guessOf(key) !== undefined, tell)
+    const tell = (key?: string) => onRead((guessOf(key) ?? siblings[0]).unknownReason)
+    const watch = (holder: JsonObject) =>
+      watchReads(holder, (key) => guessOf(key) !== undefined, tell)
     copy = objectAt(replacedAt(copy, siblings[0].parent, watch))
   }
   return copy

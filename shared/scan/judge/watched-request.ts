@@ -1,8 +1,8 @@
 import type { RequestAttributes } from '../../apiserver/context.ts'
 import type { JsonObject } from '../../json.ts'
-import type { DoubtingContext } from './context.ts'
-import { CLIENT_DOUBT, guessedFields, OLD_DOUBT, USER_DOUBT } from './guesses.ts'
-import { watched, withWatchedFields } from './watch.ts'
+import type { TrackingContext } from './context.ts'
+import { findGuessedFields, UNKNOWN_CLIENT, UNKNOWN_OLD_OBJECT, UNKNOWN_USER } from './guesses.ts'
+import { watchReads, withWatchedFields } from './watch.ts'
 
 /** The same request, which raises a doubt whenever a part is read that the input did not give. */
 export function withWatches(
@@ -12,26 +12,28 @@ export function withWatches(
     isUserKnown,
     isOldKnown,
   }: { written: JsonObject; isUserKnown: boolean; isOldKnown: boolean },
-  { cluster, doubt }: Pick<DoubtingContext, 'cluster' | 'doubt'>,
+  { cluster, markUnknown }: Pick<TrackingContext, 'cluster' | 'markUnknown'>,
 ): RequestAttributes {
   const { user, object, oldObject, options } = request
   const whole = <Value extends object>(value: Value, text: string) =>
-    watched(
+    watchReads(
       value,
       () => true,
-      () => doubt(text),
+      () => markUnknown(text),
     )
   return {
     ...request,
-    user: isUserKnown ? user : whole(user, USER_DOUBT),
-    object: object && withWatchedFields(object, guessedFields(request, written, cluster), doubt),
+    user: isUserKnown ? user : whole(user, UNKNOWN_USER),
+    object:
+      object &&
+      withWatchedFields(object, findGuessedFields(request, written, cluster), markUnknown),
     options:
       options &&
-      watched(
+      watchReads(
         options,
         (key) => key.startsWith('field'),
-        () => doubt(CLIENT_DOUBT),
+        () => markUnknown(UNKNOWN_CLIENT),
       ),
-    oldObject: isOldKnown ? oldObject : oldObject && whole(oldObject, OLD_DOUBT),
+    oldObject: isOldKnown ? oldObject : oldObject && whole(oldObject, UNKNOWN_OLD_OBJECT),
   }
 }

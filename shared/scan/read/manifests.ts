@@ -3,7 +3,7 @@ import { inputObjectOf } from '../../apiserver/input/objects.ts'
 import { eachObject, eachObjectOfKinds } from '../../apiserver/input/stream.ts'
 import type { InputError } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
-import { directivesOf, fieldRegion, templateOf } from './regions.ts'
+import { findDirectives, findFieldRegion, getTemplate } from './regions.ts'
 
 /**
  * The objects and errors of a file, one at a time. With `kinds`, only the objects of those kinds,
@@ -23,16 +23,16 @@ export function* readManifests(
     }
     // The comments of a List are read once for all its items.
     if (each.around !== around) {
-      shared = each.around.flatMap((part) => directivesOf(name, part))
-      template = each.around.map(templateOf).findLast(Boolean)
+      shared = each.around.flatMap((part) => findDirectives(name, part))
+      template = each.around.map(getTemplate).findLast(Boolean)
     }
     around = each.around
-    const own = directivesOf(name, each)
+    const own = findDirectives(name, each)
     yield {
       object: each.value,
       input: inputObjectOf(name, each),
-      locate: (path) => fieldRegion(name, each, path),
-      template: templateOf(each) ?? template,
+      locate: (path) => findFieldRegion(name, each, path),
+      template: getTemplate(each) ?? template,
       directives: own.length === 0 ? shared : [...shared, ...own],
     }
   }

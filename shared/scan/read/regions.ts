@@ -10,13 +10,13 @@ const BEFORE_DIRECTIVE = /#[ \t]*(?=countersign)/y
 const HELM_SOURCE = /# Source: ((?:[^\s/]+\/)?(?:templates|charts|crds)\/.*\S)/y
 
 /** What `ScanManifest.locate` answers. */
-export function fieldRegion(file: string, written: WrittenValue, path: FieldSteps): ScanRegion {
+export function findFieldRegion(file: string, written: WrittenValue, path: FieldSteps): ScanRegion {
   const root = written.outline()
   const { node } = descend(root, path)
   const shown = node === root ? ownKind(root) : node
   const start = shown.keyStart < 0 ? shown.start : shown.keyStart
   const { line, column, lineEnd } = written.source.position(start)
-  const length = Math.min(endOf(shown, lineEnd), lineEnd) - start
+  const length = Math.min(getEnd(shown, lineEnd), lineEnd) - start
   return { file, line, column, endColumn: column + Math.max(length, 1) }
 }
 
@@ -26,21 +26,21 @@ function ownKind(root: SourceNode): SourceNode {
   return kind !== undefined && kind.keyStart >= root.start ? kind : root
 }
 
-function endOf({ start, end, keyEnd, children }: SourceNode, lineEnd: number): number {
+function getEnd({ start, end, keyEnd, children }: SourceNode, lineEnd: number): number {
   if (keyEnd >= 0) return end > start && end <= lineEnd ? end : keyEnd
   if (end > start) return end
   // An item of a list has no key, so its first entry stands for it.
   const first = children?.values().next().value
-  return first === undefined ? start : endOf(first, lineEnd)
+  return first === undefined ? start : getEnd(first, lineEnd)
 }
 
 /** The comments that start with `countersign`. Each is placed from its `#` to its end. */
-export function directivesOf(file: string, written: WrittenValue): ScanManifest['directives'] {
+export function findDirectives(file: string, written: WrittenValue): ScanManifest['directives'] {
   return written.comments.flatMap((offset) => directiveAt(file, written.source, offset) ?? [])
 }
 
 /** Helm starts each document with a comment that names its template. */
-export function templateOf({ comments: [first], source }: WrittenValue): string | undefined {
+export function getTemplate({ comments: [first], source }: WrittenValue): string | undefined {
   if (first === undefined) return undefined
   HELM_SOURCE.lastIndex = first
   return HELM_SOURCE.exec(source.text)?.[1]

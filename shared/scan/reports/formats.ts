@@ -19,14 +19,14 @@ export type ReportFormat = (typeof REPORT_FORMATS)[number]
 type Renderer = (report: ScanReport, settings: ReportSettings) => Iterable<string>
 
 const RENDERERS: Readonly<Record<ReportFormat, () => Promise<Renderer>>> = {
-  text: async () => (await import('./text/report.ts')).textReport,
-  json: async () => (await import('./json.ts')).jsonReport,
-  sarif: async () => (await import('./sarif.ts')).sarifReport,
-  junit: async () => (await import('./junit.ts')).junitReport,
-  github: async () => (await import('./github.ts')).githubReport,
-  policyreport: async () => (await import('./policy-report.ts')).policyReports,
-  markdown: async () => (await import('./markdown.ts')).markdownReport,
-  html: async () => (await import('./html/page.ts')).htmlReport,
+  text: async () => (await import('./text/report.ts')).renderText,
+  json: async () => (await import('./json.ts')).renderJson,
+  sarif: async () => (await import('./sarif.ts')).renderSarif,
+  junit: async () => (await import('./junit.ts')).renderJunit,
+  github: async () => (await import('./github.ts')).renderGithub,
+  policyreport: async () => (await import('./policy-report.ts')).renderPolicyReports,
+  markdown: async () => (await import('./markdown.ts')).renderMarkdown,
+  html: async () => (await import('./html/page.ts')).renderHtml,
 }
 
 /** The report in chunks of whole lines, which are made as they are read, and can be read once. */

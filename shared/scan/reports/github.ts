@@ -1,12 +1,17 @@
 import type { InputPlace } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
-import { chunked } from '../../reports/chunks.ts'
+import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
-import { findingsOf } from './common/groups.ts'
-import { isBlocking, plainNotices, problemsOf } from './common/problems.ts'
-import { figuresOf, statusOf, summaryOf } from './common/summary.ts'
-import { describeFailingField, detailsOf, policyTitles, subjectText } from './common/words.ts'
+import {
+  createPolicyTitles,
+  formatDetails,
+  formatInputError,
+  formatSubject,
+} from './common/format.ts'
+import { listFindings } from './common/groups.ts'
+import { isBlocking, listPlainNotices, listProblems } from './common/problems.ts'
+import { formatFigures, getStatus, summarize } from './common/summary.ts'
 
 interface Annotation {
   message: string
@@ -16,26 +21,26 @@ interface Annotation {
 }
 
 /** Workflow commands for GitHub Actions. It annotates only a step's first few, so the gravest lead. */
-export function githubReport(report: ScanReport): Iterable<string> {
-  return chunked(linesOf(report), (commands) => commands)
+export function renderGithub(report: ScanReport): Iterable<string> {
+  return toChunks(renderLines(report), (commands) => commands)
 }
 
-function* linesOf(report: ScanReport): Generator<string> {
-  const titleOf = policyTitles(report)
-  for (const problem of problemsOf(report)) yield command('error', problem)
+function* renderLines(report: ScanReport): Generator<string> {
+  const titleOf = createPolicyTitles(report)
+  for (const problem of listProblems(report)) yield command('error', problem)
   for (const status of ['fail', 'unknown', 'warn']) {
-    for (const { object, finding } of findingsOf(report, (each) => statusOf(each) === status)) {
+    for (const { object, finding } of listFindings(report, (each) => getStatus(each) === status)) {
       yield command(isBlocking(finding, report) ? 'error' : 'warning', {
         title: `${status === 'unknown' ? 'Undecided: ' : ''}${titleOf(finding.policy)}`,
-        message: `${subjectText(object)}: ${finding.message}`,
+        message: `${formatSubject(object)}: ${finding.message}`,
         place: finding.place,
-        details: detailsOf(finding),
+        details: formatDetails(finding),
       })
     }
   }
-  for (const notice of plainNotices(report)) yield command('notice', notice)
-  const summary = summaryOf(report)
-  yield* [...figuresOf(report, summary), summary.sentence]
+  for (const notice of listPlainNotices(report)) yield command('notice', notice)
+  const summary = summarize(report)
+  yield* [...formatFigures(report, summary), summary.sentence]
 }
 
 function command(level: 'error' | 'warning' | 'notice', annotation: Annotation): string {
@@ -43,7 +48,7 @@ function command(level: 'error' | 'warning' | 'notice', annotation: Annotation):
   const start = place ? `file=${property(place.file)},line=${place.line},col=${place.column},` : ''
   const end = place?.endColumn ? `endColumn=${place.endColumn},` : ''
   // The log shows none of the properties, so the message repeats the place.
-  const message = [describeFailingField(annotation), ...details].map(data).join('%0A')
+  const message = [formatInputError(annotation), ...details].map(data).join('%0A')
   return `::${level} ${start}${end}title=${property(title)}::${message}`
 }
 

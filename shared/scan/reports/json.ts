@@ -1,20 +1,20 @@
-import { chunked, jsonItems } from '../../reports/chunks.ts'
+import { formatJsonItems, toChunks } from '../../reports/chunks.ts'
 import { jsonText } from '../../reports/escape.ts'
-import { fieldText } from '../names.ts'
+import { formatField } from '../names.ts'
 import type { ScanFinding, ScanReport } from '../report.ts'
 import type { ReportSettings } from './common/settings.ts'
-import { summaryOf } from './common/summary.ts'
+import { summarize } from './common/summary.ts'
 
 /** Goes up when a member is removed or changes its meaning. */
 const SCHEMA_VERSION = 1
 
 /** The whole report with its summary, one object to a line. */
-export function jsonReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
-  return chunked(linesOf(report, settings))
+export function renderJson(report: ScanReport, settings: ReportSettings): Iterable<string> {
+  return toChunks(renderLines(report, settings))
 }
 
-function* linesOf(report: ScanReport, { version, now }: ReportSettings): Generator<string> {
-  const { outcome, sentence, findings } = summaryOf(report)
+function* renderLines(report: ScanReport, { version, now }: ReportSettings): Generator<string> {
+  const { outcome, sentence, findings } = summarize(report)
   const head = {
     schemaVersion: SCHEMA_VERSION,
     tool: { name: 'countersign', version },
@@ -28,19 +28,19 @@ function* linesOf(report: ScanReport, { version, now }: ReportSettings): Generat
   for (const [name, value] of Object.entries(head)) yield `  "${name}": ${jsonText(value)},`
   for (const name of ['faults', 'notices', 'files', 'policies'] as const) {
     yield `  "${name}": [`
-    yield* jsonItems(report[name], '    ')
+    yield* formatJsonItems(report[name], '    ')
     yield '  ],'
   }
   yield '  "objects": ['
-  yield* jsonItems(objectsOf(report), '    ')
+  yield* formatJsonItems(getObjects(report), '    ')
   yield '  ]\n}'
 }
 
-function* objectsOf({ objects }: ScanReport): Generator<object> {
+function* getObjects({ objects }: ScanReport): Generator<object> {
   for (const object of objects) yield { ...object, findings: object.findings.map(withFieldTexts) }
 }
 
 function withFieldTexts(finding: ScanFinding): object {
-  const fields = finding.fields.map((each) => ({ field: fieldText(each.path), ...each }))
+  const fields = finding.fields.map((each) => ({ field: formatField(each.path), ...each }))
   return { ...finding, fields }
 }

@@ -1,59 +1,64 @@
 import { groupsOf } from '../../grouped.ts'
-import { chunked } from '../../reports/chunks.ts'
+import { toChunks } from '../../reports/chunks.ts'
 import { type JunitCase, type JunitSuite, writeJunit } from '../../reports/junit.ts'
-import { objectText } from '../names.ts'
+import { formatObject } from '../names.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../report.ts'
-import { plainNotices, problemsOf } from './common/problems.ts'
-import type { ReportSettings } from './common/settings.ts'
-import { statusOf, summaryOf } from './common/summary.ts'
-import { type PolicyVerdict, verdictsOf } from './common/verdicts.ts'
 import {
-  checkText,
-  describeFailingField,
-  detailsOf,
-  placeText,
-  policyTitles,
-} from './common/words.ts'
+  createPolicyTitles,
+  formatCheck,
+  formatDetails,
+  formatInputError,
+  formatPlace,
+} from './common/format.ts'
+import { listPlainNotices, listProblems } from './common/problems.ts'
+import type { ReportSettings } from './common/settings.ts'
+import { getStatus, summarize } from './common/summary.ts'
+import { listVerdicts, type PolicyVerdict } from './common/verdicts.ts'
 
 const SCAN = 'countersign scan'
 
 /** JUnit XML: a suite for the scan and for each file, a case for each pair of object and policy. */
-export function junitReport(report: ScanReport, { now }: ReportSettings): Iterable<string> {
+export function renderJunit(report: ScanReport, { now }: ReportSettings): Iterable<string> {
   const attributes = { time: 0, timestamp: new Date(now).toISOString().slice(0, 19) }
   const suites = [scanSuite(report), ...fileSuites(report)].map((suite) => ({
     ...suite,
     attributes,
   }))
-  return chunked(writeJunit({ name: SCAN, attributes: { time: 0 }, suites }))
+  return toChunks(writeJunit({ name: SCAN, attributes: { time: 0 }, suites }))
 }
 
 function scanSuite(report: ScanReport): JunitSuite {
-  const cases = problemsOf(report).map((problem): JunitCase => {
-    const message = describeFailingField(problem)
-    return { classname: SCAN, name: message, ...outcomeOf(problem.status, message, [], report) }
+  const cases = listProblems(report).map((problem): JunitCase => {
+    const message = formatInputError(problem)
+    return { classname: SCAN, name: message, ...getOutcome(problem.status, message, [], report) }
   })
   return {
     name: SCAN,
     cases: () => cases,
-    output: [...plainNotices(report).map(describeFailingField), summaryOf(report).sentence],
+    output: [...listPlainNotices(report).map(formatInputError), summarize(report).sentence],
   }
 }
 
 function fileSuites(report: ScanReport): JunitSuite[] {
-  const titleOf = policyTitles(report)
+  const titleOf = createPolicyTitles(report)
   function* casesOf(objects: readonly ScannedObject[]): Generator<JunitCase> {
-    for (const twins of groupsOf(objects, objectText)) {
+    for (const twins of groupsOf(objects, formatObject)) {
       for (const [index, object] of twins.entries()) {
         // Viewers keep only one of two cases with the same names, and it may be the one that passed.
-        const subject = objectText(object) + (index > 0 ? ` #${index + 1}` : '')
+        const subject = formatObject(object) + (index > 0 ? ` #${index + 1}` : '')
         const template = object.template ? [`template: ${object.template}`] : []
-        for (const { policy, status, message, findings } of verdictsOf(object)) {
+        for (const { policy, status, message, findings } of listVerdicts(object)) {
           const place = findings[0]?.place
           yield {
             classname: object.place.file,
             name: `${subject}: ${titleOf(policy)}`,
             attributes: { file: place?.file, line: place?.line },
-            ...outcomeOf(status, message, [...findings.flatMap(findingLines), ...template], report),
+            ...getOutcome(
+              status,
+              message,
+              [...findings.flatMap(findingLines), ...template],
+              report,
+            ),
           }
         }
       }
@@ -65,7 +70,7 @@ function fileSuites(report: ScanReport): JunitSuite[] {
   }))
 }
 
-function outcomeOf(
+function getOutcome(
   status: PolicyVerdict['status'] | 'error',
   message: string,
   lines: readonly string[],
@@ -80,6 +85,6 @@ function outcomeOf(
 }
 
 function findingLines(finding: ScanFinding): string[] {
-  const head = `${placeText(finding.place)}: ${statusOf(finding)}: ${finding.message}`
-  return [head, ...detailsOf(finding), `check: ${checkText(finding)}`]
+  const head = `${formatPlace(finding.place)}: ${getStatus(finding)}: ${finding.message}`
+  return [head, ...formatDetails(finding), `check: ${formatCheck(finding)}`]
 }

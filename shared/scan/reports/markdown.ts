@@ -3,26 +3,26 @@ import type { InputError } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import { MAX_FOLDED_ITEMS } from '../../limits/scan.ts'
-import { chunked } from '../../reports/chunks.ts'
+import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
-import { findingsOf, firstFew, type ObjectFinding } from './common/groups.ts'
-import { plainNotices, problemsOf } from './common/problems.ts'
+import {
+  createPolicyTitles,
+  formatDetails,
+  formatPlace,
+  formatSubject,
+  type PolicyTitles,
+} from './common/format.ts'
+import { listFindings, type ObjectFinding, takeFirstFew } from './common/groups.ts'
+import { listPlainNotices, listProblems } from './common/problems.ts'
 import {
   type FindingStatus,
-  figuresOf,
+  formatFigures,
+  getStatus,
   type ScanOutcome,
   type ScanSummary,
-  statusOf,
-  summaryOf,
+  summarize,
 } from './common/summary.ts'
-import {
-  detailsOf,
-  type PolicyTitles,
-  placeText,
-  policyTitles,
-  subjectText,
-} from './common/words.ts'
 
 /** A Markdown report, characters: GitHub refuses a comment of more than 65,536. */
 export const MAX_MARKDOWN_CHARS = 60_000
@@ -47,35 +47,35 @@ const SIGNS: Readonly<Record<ScanOutcome, string>> = {
 const FRAME_CHARS = 200
 
 /** GitHub's Markdown, short enough for a comment on a pull request. */
-export function markdownReport(report: ScanReport): Iterable<string> {
-  return chunked(blocksOf(report))
+export function renderMarkdown(report: ScanReport): Iterable<string> {
+  return toChunks(getBlocks(report))
 }
 
-function* blocksOf(report: ScanReport): Generator<string> {
-  const summary = summaryOf(report)
-  const titleOf = policyTitles(report)
+function* getBlocks(report: ScanReport): Generator<string> {
+  const summary = summarize(report)
+  const titleOf = createPolicyTitles(report)
   const head = [
     `## ${SIGNS[summary.outcome]} countersign scan`,
     `**${summary.sentence}**`,
-    figuresOf(report, summary).join(' '),
-    ...causesTable(summary, titleOf),
+    formatFigures(report, summary).join(' '),
+    ...renderCauses(summary, titleOf),
   ].join('\n\n')
   yield head
   let room = MAX_MARKDOWN_CHARS - head.length
-  const sections = sectionsOf(report, titleOf).filter(({ count }) => count > 0)
+  const sections = getSections(report, titleOf).filter(({ count }) => count > 0)
   for (const [index, section] of sections.entries()) {
     // The gravest get the most room, but leave some for each that follows.
     const reserved = ((sections.length - index - 1) * MAX_MARKDOWN_CHARS) / 10
-    const text = sectionText(section, room - reserved, index === 0)
+    const text = formatSection(section, room - reserved, index === 0)
     room -= text.length + 1
     yield text
   }
 }
 
-function causesTable({ causes }: ScanSummary, titleOf: PolicyTitles): string[] {
+function renderCauses({ causes }: ScanSummary, titleOf: PolicyTitles): string[] {
   if (!causes.some(({ findings }) => findings > 1)) return []
   // A pipe ends a cell even within a code span.
-  const rows = firstFew(causes).map(
+  const rows = takeFirstFew(causes).map(
     ({ policy, findings, fixable }) =>
       `| ${code(titleOf(policy).replaceAll('|', '¦'))} | ${numberText(findings)} | ${numberText(fixable)} |`,
   )
@@ -86,33 +86,34 @@ function causesTable({ causes }: ScanSummary, titleOf: PolicyTitles): string[] {
   ]
 }
 
-function sectionsOf(report: ScanReport, titleOf: PolicyTitles): Section[] {
-  const found = (status: FindingStatus) => findingsOf(report, (each) => statusOf(each) === status)
+function getSections(report: ScanReport, titleOf: PolicyTitles): Section[] {
+  const found = (status: FindingStatus) =>
+    listFindings(report, (each) => getStatus(each) === status)
   const findings = (title: string, list: ObjectFinding[]) => ({
     title,
     count: list.length,
-    items: findingItems(list, titleOf),
+    items: formatFindings(list, titleOf),
   })
-  const remarks = (title: string, list: InputError[]) => ({
+  const diagnostics = (title: string, list: InputError[]) => ({
     title,
     count: list.length,
-    items: remarkItems(list),
+    items: formatDiagnostics(list),
   })
   const undecided = found('unknown').map(({ finding: { policy, message, place } }) => ({
     message: `${titleOf(policy)}: ${message}`,
     place,
   }))
   return [
-    remarks('Errors', problemsOf(report)),
+    diagnostics('Errors', listProblems(report)),
     findings('Failures', found('fail')),
-    remarks('Undecided', undecided),
+    diagnostics('Undecided', undecided),
     findings('Warnings', found('warn')),
     findings('Waived', found('waived')),
-    remarks('Notices', plainNotices(report)),
+    diagnostics('Notices', listPlainNotices(report)),
   ]
 }
 
-function sectionText({ title, count, items }: Section, room: number, isFirst: boolean): string {
+function formatSection({ title, count, items }: Section, room: number, isFirst: boolean): string {
   let list = ''
   let rest = count
   for (const item of items) {
@@ -126,26 +127,26 @@ function sectionText({ title, count, items }: Section, room: number, isFirst: bo
   return `\n<details${isOpen ? ' open' : ''}><summary>${title} (${numberText(count)})</summary>\n\n${list}${cut}\n</details>`
 }
 
-function* findingItems(found: readonly ObjectFinding[], titleOf: PolicyTitles): Section['items'] {
+function* formatFindings(found: readonly ObjectFinding[], titleOf: PolicyTitles): Section['items'] {
   for (const { object, finding } of found) {
-    const head = `- **${code(placeText(finding.place))}** · ${code(subjectText(object))} · ${code(titleOf(finding.policy))}`
+    const head = `- **${code(formatPlace(finding.place))}** · ${code(formatSubject(object))} · ${code(titleOf(finding.policy))}`
     yield {
-      text: [head, ...[finding.message, ...detailsOf(finding)].map(code)].join('<br>'),
+      text: [head, ...[finding.message, ...formatDetails(finding)].map(code)].join('<br>'),
       count: 1,
     }
   }
 }
 
-function* remarkItems(remarks: readonly InputError[]): Section['items'] {
-  for (const same of groupsOf(remarks, ({ message }) => message)) {
-    yield { text: `- ${code(same[0].message)}${placesText(same)}`, count: same.length }
+function* formatDiagnostics(diagnostics: readonly InputError[]): Section['items'] {
+  for (const same of groupsOf(diagnostics, ({ message }) => message)) {
+    yield { text: `- ${code(same[0].message)}${formatPlaces(same)}`, count: same.length }
   }
 }
 
-function placesText(same: NonEmpty<InputError>): string {
-  const places = [...new Set(same.flatMap(({ place }) => (place ? placeText(place) : [])))]
+function formatPlaces(same: NonEmpty<InputError>): string {
+  const places = [...new Set(same.flatMap(({ place }) => (place ? formatPlace(place) : [])))]
   if (places.length === 0) return ''
-  const shown = firstFew(places).map(code)
+  const shown = takeFirstFew(places).map(code)
   const rest = places.length - shown.length
   return `<br>at ${shown.join(', ')}${rest > 0 ? ` and ${numberText(rest)} more` : ''}`
 }

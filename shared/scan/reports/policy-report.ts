@@ -1,18 +1,18 @@
-import { chunked } from '../../reports/chunks.ts'
+import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import {
   type PolicyReport,
   type PolicyReportResult,
   writePolicyReport,
 } from '../../reports/policy-report.ts'
-import { fieldText } from '../names.ts'
+import { formatField } from '../names.ts'
 import type { ScannedObject, ScanPolicy, ScanReport } from '../report.ts'
 import { Fingerprints } from './common/fingerprints.ts'
-import { problemsOf } from './common/problems.ts'
+import { formatInputError, formatPlace } from './common/format.ts'
+import { listProblems } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
-import { summaryOf } from './common/summary.ts'
-import { type PolicyVerdict, verdictsOf } from './common/verdicts.ts'
-import { describeFailingField, placeText } from './common/words.ts'
+import { summarize } from './common/summary.ts'
+import { listVerdicts, type PolicyVerdict } from './common/verdicts.ts'
 
 const SOURCE = 'countersign'
 const RESULTS = {
@@ -27,17 +27,17 @@ const SEVERITIES = ['critical', 'high', 'medium', 'low', 'info']
 const NAMESPACE = /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/
 
 /** A wgpolicyk8s.io report for the scan itself and one for each object. */
-export function policyReports(report: ScanReport, { now }: ReportSettings): Iterable<string> {
-  return chunked(documentsOf(report, now - (now % 1000)))
+export function renderPolicyReports(report: ScanReport, { now }: ReportSettings): Iterable<string> {
+  return toChunks(getDocuments(report, now - (now % 1000)))
 }
 
-function* documentsOf(report: ScanReport, time: number): Generator<string> {
+function* getDocuments(report: ScanReport, time: number): Generator<string> {
   const policies = new Map(report.policies.map((policy) => [policy.name, policy]))
   const fingerprints = new Fingerprints()
   yield writePolicyReport('policyreport', scanDocument(report, time))
   for (const object of report.objects) {
-    const results = verdictsOf(object).map((verdict) =>
-      resultOf(verdict, policies.get(verdict.policy), report, time),
+    const results = listVerdicts(object).map((verdict) =>
+      getResult(verdict, policies.get(verdict.policy), report, time),
     )
     if (results.length === 0) continue
     yield writePolicyReport(
@@ -50,12 +50,12 @@ function* documentsOf(report: ScanReport, time: number): Generator<string> {
 function scanDocument(report: ScanReport, time: number): PolicyReport {
   return {
     name: 'countersign-scan',
-    annotations: { 'countersign.dev/summary': shown(summaryOf(report).sentence) },
+    annotations: { 'countersign.dev/summary': shown(summarize(report).sentence) },
     source: SOURCE,
-    results: problemsOf(report).map((problem) => ({
+    results: listProblems(report).map((problem) => ({
       policy: 'countersign scan',
       result: problem.status,
-      message: shown(describeFailingField(problem)),
+      message: shown(formatInputError(problem)),
       time,
     })),
   }
@@ -72,7 +72,7 @@ function objectDocument(
     // The namespace may be the very thing that is wrong with the object.
     namespace: NAMESPACE.test(namespace) ? namespace : undefined,
     annotations: {
-      'countersign.dev/place': shown(placeText(place)),
+      'countersign.dev/place': shown(formatPlace(place)),
       'countersign.dev/template': shown(object.template),
     },
     source: SOURCE,
@@ -86,7 +86,7 @@ function objectDocument(
   }
 }
 
-function resultOf(
+function getResult(
   { policy, status, message, findings }: PolicyVerdict,
   about: ScanPolicy | undefined,
   { failsOnWarnings }: ScanReport,
@@ -102,9 +102,9 @@ function resultOf(
     time,
     properties: {
       controlId: shown(about?.control),
-      'countersign.dev/places': listed(findings.map(({ place }) => placeText(place))),
+      'countersign.dev/places': listed(findings.map(({ place }) => formatPlace(place))),
       'countersign.dev/fields': listed(
-        findings.flatMap(({ fields }) => fields.map(({ path }) => fieldText(path))),
+        findings.flatMap(({ fields }) => fields.map(({ path }) => formatField(path))),
       ),
     },
   }

@@ -1,5 +1,5 @@
 import type { InputError } from '../../apiserver/source.ts'
-import { chunked } from '../../reports/chunks.ts'
+import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import {
   fileLocation,
@@ -12,15 +12,15 @@ import {
   sarifMessage,
   writeSarif,
 } from '../../reports/sarif.ts'
-import { objectText } from '../names.ts'
-import type { FindingWaiver, ScanFinding, ScanPolicy, ScanReport } from '../report.ts'
+import { formatObject } from '../names.ts'
+import type { ScanFinding, ScanPolicy, ScanReport, Suppression } from '../report.ts'
 import { Fingerprints } from './common/fingerprints.ts'
-import { findingsOf } from './common/groups.ts'
-import { isBlocking, plainNotices, problemsOf } from './common/problems.ts'
+import { formatAdvice, formatDetails, formatSubject, formatSuppression } from './common/format.ts'
+import { listFindings } from './common/groups.ts'
+import { isBlocking, listPlainNotices, listProblems } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
-import { summaryOf } from './common/summary.ts'
-import { webUrlOf } from './common/urls.ts'
-import { adviceText, detailsOf, subjectText, waiverText } from './common/words.ts'
+import { summarize } from './common/summary.ts'
+import { getWebUrl } from './common/urls.ts'
 
 /** Further locations of one SARIF result: GitHub shows no more. */
 const MAX_RELATED_LOCATIONS = 100
@@ -37,60 +37,60 @@ const SECURITY_SEVERITIES = new Map([
 const NON_BLOCKING = ':non-blocking'
 
 /** SARIF 2.1.0: a rule for each policy, and a result for each finding. */
-export function sarifReport(
+export function renderSarif(
   report: ScanReport,
   { version, now }: ReportSettings,
 ): Iterable<string> {
-  const problems = problemsOf(report)
-  const rules = rulesOf(report)
+  const problems = listProblems(report)
+  const rules = getRules(report)
   const invocation = {
     executionSuccessful: report.exitCode !== 2 && problems.length === 0,
     exitCode: report.exitCode,
-    exitCodeDescription: summaryOf(report).sentence,
+    exitCodeDescription: summarize(report).sentence,
     endTimeUtc: new Date(now).toISOString(),
     toolExecutionNotifications: [
-      ...problems.map((problem) => notificationOf('error', problem)),
-      ...plainNotices(report).map((notice) => notificationOf('note', notice)),
+      ...problems.map((problem) => getNotification('error', problem)),
+      ...listPlainNotices(report).map((notice) => getNotification('note', notice)),
     ],
   }
   const tool = { name: 'countersign scan', version }
-  return chunked(writeSarif({ tool, rules, invocation, results: resultsOf(report, rules) }))
+  return toChunks(writeSarif({ tool, rules, invocation, results: getResults(report, rules) }))
 }
 
 /**
  * GitHub reads no suppressions, and ranks a result by the score of its rule instead of its level.
  * The findings of a policy with a score therefore get a rule without one if they do not block.
  */
-function rulesOf(report: ScanReport): SarifRule[] {
+function getRules(report: ScanReport): SarifRule[] {
   const lenient = new Set<string>()
-  for (const { finding } of findingsOf(report, (each) => !isBlocking(each, report))) {
+  for (const { finding } of listFindings(report, (each) => !isBlocking(each, report))) {
     lenient.add(finding.policy)
   }
   return [
-    ...report.policies.map((policy) => ruleOf(policy, policy.name, scoreOf(policy))),
+    ...report.policies.map((policy) => getRule(policy, policy.name, getScore(policy))),
     ...report.policies
-      .filter((policy) => lenient.has(policy.name) && scoreOf(policy) !== undefined)
-      .map((policy) => ruleOf(policy, policy.name + NON_BLOCKING, undefined)),
+      .filter((policy) => lenient.has(policy.name) && getScore(policy) !== undefined)
+      .map((policy) => getRule(policy, policy.name + NON_BLOCKING, undefined)),
   ]
 }
 
-function scoreOf({ severity = '' }: ScanPolicy): string | undefined {
+function getScore({ severity = '' }: ScanPolicy): string | undefined {
   return SECURITY_SEVERITIES.get(severity.toLowerCase())
 }
 
-function ruleOf(policy: ScanPolicy, id: string, score: string | undefined): SarifRule {
+function getRule(policy: ScanPolicy, id: string, score: string | undefined): SarifRule {
   const { name, control, description } = policy
   return {
     id,
     shortDescription: sarifMessage(control ? `${name} (${control})` : name),
     fullDescription: sarifMessage(description || name),
     help: sarifMessage(description || name),
-    helpUri: webUrlOf(policy),
+    helpUri: getWebUrl(policy),
     properties: { controlId: control, 'security-severity': score, tags: score && ['security'] },
   }
 }
 
-function notificationOf(level: SarifLevel, { message, place }: InputError): SarifNotification {
+function getNotification(level: SarifLevel, { message, place }: InputError): SarifNotification {
   return {
     level,
     message: sarifMessage(message),
@@ -98,18 +98,18 @@ function notificationOf(level: SarifLevel, { message, place }: InputError): Sari
   }
 }
 
-function* resultsOf(report: ScanReport, rules: readonly SarifRule[]): Generator<SarifResult> {
+function* getResults(report: ScanReport, rules: readonly SarifRule[]): Generator<SarifResult> {
   const ids = new Set(rules.map(({ id }) => id))
   const fingerprints = new Fingerprints()
-  for (const { object, finding } of findingsOf(report, () => true)) {
+  for (const { object, finding } of listFindings(report, () => true)) {
     const { verdict, policy, check, binding, param, via, message, place, waiver } = finding
-    const name = objectText(object)
-    const lead = subjectText(object) + (verdict === 'unknown' ? ' is undecided' : '')
+    const name = formatObject(object)
+    const lead = formatSubject(object) + (verdict === 'unknown' ? ' is undecided' : '')
     const isApart = !isBlocking(finding, report) && ids.has(policy + NON_BLOCKING)
     yield {
       ruleId: isApart ? policy + NON_BLOCKING : policy,
-      level: levelOf(finding, report),
-      message: sarifMessage(`${lead}: ${message}`, ...detailsOf(finding)),
+      level: getLevel(finding, report),
+      message: sarifMessage(`${lead}: ${message}`, ...formatDetails(finding)),
       locations: [
         {
           ...fileLocation(place),
@@ -120,14 +120,14 @@ function* resultsOf(report: ScanReport, rules: readonly SarifRule[]): Generator<
       partialFingerprints: {
         'countersignFinding/v1': fingerprints.of(object, policy, check, binding, param, via),
       },
-      suppressions: waiver ? [suppressionOf(waiver)] : [],
+      suppressions: waiver ? [getSuppression(waiver)] : [],
       properties: { verdict, check, binding, param, via },
     }
   }
 }
 
 /** An undecided check is an error too: the kind `open` can have no level, and viewers hide it. */
-function levelOf(finding: ScanFinding, report: ScanReport): SarifLevel {
+function getLevel(finding: ScanFinding, report: ScanReport): SarifLevel {
   if (finding.waiver) return 'note'
   return isBlocking(finding, report) ? 'error' : 'warning'
 }
@@ -137,14 +137,14 @@ function relatedLocations({ fields }: ScanFinding): SarifLocation[] | undefined 
   return fields.slice(1, MAX_RELATED_LOCATIONS + 1).map((field, index) => ({
     id: index + 1,
     ...fileLocation(field.place),
-    message: sarifMessage(adviceText(field)),
+    message: sarifMessage(formatAdvice(field)),
   }))
 }
 
-function suppressionOf(waiver: FindingWaiver): SarifSuppression {
+function getSuppression(waiver: Suppression): SarifSuppression {
   return {
     kind: waiver.by === 'comment' ? 'inSource' : 'external',
-    justification: printable(waiverText(waiver)),
+    justification: printable(formatSuppression(waiver)),
     location: waiver.place && fileLocation(waiver.place),
   }
 }

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { packTar } from 'modern-tar'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { librarySource } from '#cli/commands/scan/library/source.ts'
+import { parseLibrarySource } from '#cli/commands/scan/library/source.ts'
 import {
   OCI_MANIFEST,
   type PushedLayer,
@@ -82,7 +82,7 @@ test.each([
   [`localhost:5000/a/base:v1@${DIGEST}`, 'artifact'],
   ['oci://registry.test/base.yaml', 'artifact'],
 ])('%s is taken for a %s', (text, kind) => {
-  expect(librarySource(text).kind).toBe(kind)
+  expect(parseLibrarySource(text).kind).toBe(kind)
 })
 
 describe('a library on disk', () => {

@@ -6,11 +6,11 @@ import fc from 'fast-check'
 import picocolors from 'picocolors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { csvLines } from '#cli/commands/report/csv.ts'
-import { reportDocuments } from '#cli/commands/report/documents.ts'
+import { renderCsv } from '#cli/commands/report/csv.ts'
+import { buildReportDocuments } from '#cli/commands/report/documents.ts'
 import { Fold, type FoldOptions } from '#cli/commands/report/fold.ts'
-import { junitLines } from '#cli/commands/report/junit.ts'
-import { sarifLines } from '#cli/commands/report/sarif.ts'
+import { renderJunit } from '#cli/commands/report/junit.ts'
+import { renderSarif } from '#cli/commands/report/sarif.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from '../harness.ts'
@@ -71,7 +71,7 @@ describe('image reviews, which have neither name nor operation', () => {
     const many = ['f', 'e', 'd', 'c', 'b', 'a'].map((name) => `${name}:1`)
     const results = folded([review(['a:1', 'b:1'], fail), review(many)])
     for (const api of ['policyreport', 'openreports'] as const) {
-      const documents = [...reportDocuments(api, results)].flatMap((text) =>
+      const documents = [...buildReportDocuments(api, results)].flatMap((text) =>
         parseAllDocuments(text).map((document) => document.toJS()),
       )
       expect(documents.flatMap((document) => errorsOfReport(api, document))).toEqual([])
@@ -81,12 +81,12 @@ describe('image reviews, which have neither name nor operation', () => {
       ])
       expect(documents[0].results[0].properties).not.toHaveProperty('countersign.dev/operation')
     }
-    expect([...csvLines(results)].slice(1, 3).map((line) => line.split(',').slice(1, 4))).toEqual([
+    expect([...renderCsv(results)].slice(1, 3).map((line) => line.split(',').slice(1, 4))).toEqual([
       ['prod', 'shop', 'ImageReview'],
       ['prod', 'shop', 'ImageReview'],
     ])
-    expect([...junitLines(results)].join('')).toContain('prod/shop/ImageReview/a:1, b:1')
-    expect([...sarifLines(results)].join('')).toContain('prod/shop/ImageReview/a:1, b:1')
+    expect([...renderJunit(results)].join('')).toContain('prod/shop/ImageReview/a:1, b:1')
+    expect([...renderSarif(results)].join('')).toContain('prod/shop/ImageReview/a:1, b:1')
   })
 })
 
@@ -237,7 +237,7 @@ const hostile = HOSTILE.map((message, index) =>
 
 describe('PolicyReports and OpenReports', () => {
   const documentsOf = (api: 'policyreport' | 'openreports', events: readonly PolicyEvent[]) => {
-    const text = [...reportDocuments(api, folded(events))].join('')
+    const text = [...buildReportDocuments(api, folded(events))].join('')
     return { text, documents: parseAllDocuments(text).map((document) => document.toJS()) }
   }
 
@@ -358,7 +358,7 @@ describe('PolicyReports and OpenReports', () => {
     const events = words.map((message, index) =>
       eventWith({ policy: `p${index}`, message, ...{ status: 'fail' } }),
     )
-    const text = [...reportDocuments('policyreport', folded(events))].join('')
+    const text = [...buildReportDocuments('policyreport', folded(events))].join('')
     const [document] = parseAllDocuments(text, { version: '1.1' })
     const { results } = (document?.toJS() ?? {}) as { results: { message: unknown }[] }
     expect(new Set(results.map(({ message }) => message))).toEqual(new Set(words))
@@ -412,7 +412,7 @@ describe('PolicyReports and OpenReports', () => {
 
 describe('other formats', () => {
   test('CSV has a row for every image, and no cell that a spreadsheet would run', () => {
-    const lines = [...csvLines(folded([eventWith({ images: [] }), ...hostile]))]
+    const lines = [...renderCsv(folded([eventWith({ images: [] }), ...hostile]))]
     const table = parseCsv(lines.join(''))
     expect(new Set(table.map((row) => row.length))).toEqual(new Set([19]))
     expect(table).toHaveLength(2 + HOSTILE.length)
@@ -431,7 +431,7 @@ describe('other formats', () => {
       eventWith({ policy: 's', status: 'skip', message: 'x' }),
       eventWith({ policy: 'w', status: 'warn', action: 'warn', message: 'x' }),
     ]
-    const text = [...junitLines(folded(events))].join('')
+    const text = [...renderJunit(folded(events))].join('')
     const elements = elementsOf(text)
     const count = (name: string) => elements.filter((element) => element.name === name).length
     expect(elements[0]).toMatchObject({
@@ -463,7 +463,7 @@ describe('other formats', () => {
       eventWith({ policy: 'skipped', status: 'skip' }),
       ...hostile,
     ]
-    const log = JSON.parse([...sarifLines(folded(events))].join(''))
+    const log = JSON.parse([...renderSarif(folded(events))].join(''))
     const [run] = log.runs
     expect(log.version).toBe('2.1.0')
     const levels = run.results

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { object, pod, told } from './objects.ts'
+import { object, pod, reported } from './objects.ts'
 import { about, binding, policy, scanned, yamlOf } from './scanned.ts'
 
 const POD = yamlOf(pod())
@@ -103,7 +103,7 @@ describe('the cluster is made of the input', () => {
       { 'a.yaml': POD, 'z.yaml': yamlOf(...rules, policy('q', 'false')) },
       rules,
     )
-    expect([report.faults, told(report)]).toEqual([
+    expect([report.faults, reported(report)]).toEqual([
       [],
       ['fail p validations[0]', 'fail q validations[0]'],
     ])
@@ -177,7 +177,7 @@ describe('libraries', () => {
       ...library(control('a', 'C-1'), control('b', 'C-1'), control('c', 'C-2')),
       ...more,
     })
-    expect([report.exitCode, told(report)]).toEqual([
+    expect([report.exitCode, reported(report)]).toEqual([
       exitCode,
       judging.map((name) => `fail ${name} validations[0]`),
     ])

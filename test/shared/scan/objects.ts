@@ -28,7 +28,7 @@ export function deployment(spec: object = {}, container: object = {}) {
 }
 
 /** Each finding as `fail p validations[0]`, with the kind that it came by, if any. */
-export function told({ objects }: ScanReport): string[] {
+export function reported({ objects }: ScanReport): string[] {
   return objects
     .flatMap(({ findings }) => findings)
     .map(

@@ -4,7 +4,11 @@ import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
  * The images that a finding is about: those with a reason, else those that its message names, else
  * those that nobody verified. If all were verified, the finding is about them all.
  */
-export function failingImages({ images, reasons = [], message = '' }: PolicyEvent): EventImage[] {
+export function findFailingImages({
+  images,
+  reasons = [],
+  message = '',
+}: PolicyEvent): EventImage[] {
   const words = new Set(message.split(/[.:]?(?:[\s,;"'()[\]]|$)/))
   const candidates = [
     images.filter(({ image }) => reasons.some((each) => each.image === image)),

@@ -1,7 +1,7 @@
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
-import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
-import { OUTCOMES, type OutcomeCounts, type ReviewOutcome, totalOf } from './counts.ts'
-import { card, LABELS, percentOf, timeText } from './parts.ts'
+import { html, type Markup } from '#shared/reports/html/template.ts'
+import { OUTCOMES, type OutcomeCounts, type ReviewOutcome, sumCounts } from './counts.ts'
+import { formatPercent, formatTime, LABELS, renderCard } from './parts.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS, type Timeline } from './timeline.ts'
 
 interface Bar {
@@ -12,33 +12,39 @@ interface Bar {
 const FINDINGS = OUTCOMES.filter((outcome) => outcome !== 'admitted')
 
 /** Verdicts over time. Denials are few beside admissions, so they get a second plot of their own. */
-export function chartView(timeline: Timeline): Markup {
+export function renderChart(timeline: Timeline): Markup {
   const { widthMs } = timeline
   const to = widthMs < MINUTE_MS ? 'second' : widthMs < DAY_MS ? 'minute' : 'day'
-  const bars = timeline.bars().map(({ start, counts }) => ({ label: timeText(start, to), counts }))
-  const hasFindings = bars.some(({ counts }) => totalOf(counts) > counts.admitted)
+  const bars = timeline
+    .bars()
+    .map(({ start, counts }) => ({ label: formatTime(start, to), counts }))
+  const hasFindings = bars.some(({ counts }) => sumCounts(counts) > counts.admitted)
   const ticks = [...new Set([0, Math.floor(bars.length / 2), bars.length - 1])]
-  return card(
+  return renderCard(
     'timeline',
     'Verdicts over time',
-    `One bar for ${widthText(widthMs)}, in UTC.`,
+    `One bar for ${formatWidth(widthMs)}, in UTC.`,
     html`<div class="chart">
-      ${plot('All reviews', bars, OUTCOMES)}
-      ${hasFindings && plot('Denials and findings alone', bars, FINDINGS)}
+      ${renderPlot('All reviews', bars, OUTCOMES)}
+      ${hasFindings && renderPlot('Denials and findings alone', bars, FINDINGS)}
       <p class="ticks muted">${ticks.map((index) => html`<span>${bars[index]?.label}</span>`)}</p>
     </div>`,
   )
 }
 
-function plot(title: string, bars: readonly Bar[], outcomes: readonly ReviewOutcome[]): Markup {
+function renderPlot(
+  title: string,
+  bars: readonly Bar[],
+  outcomes: readonly ReviewOutcome[],
+): Markup {
   const heightOf = ({ counts }: Bar) => outcomes.reduce((sum, each) => sum + counts[each], 0)
-  const top = roundedUp(Math.max(...bars.map(heightOf)))
+  const top = roundUp(Math.max(...bars.map(heightOf)))
   const column = ({ label, counts }: Bar) => {
     const present = outcomes.filter((each) => counts[each] > 0)
     const said = present.map((each) => `${LABELS[each]}: ${numberText(counts[each])}`)
     const text = [label, ...(said.length > 0 ? said : ['None'])].join('\n')
     const parts = present.map(
-      (each) => html`<i class="${each}" style="height:${percentOf(counts[each], top)}"></i>`,
+      (each) => html`<i class="${each}" style="height:${formatPercent(counts[each], top)}"></i>`,
     )
     return html`<span role="img" title="${text}">${parts}</span>`
   }
@@ -50,12 +56,12 @@ function plot(title: string, bars: readonly Bar[], outcomes: readonly ReviewOutc
 }
 
 /** A round and even number at or above this one, for the top of a scale. */
-function roundedUp(most: number): number {
+function roundUp(most: number): number {
   const step = Math.max(2, 2 * 10 ** Math.floor(Math.log10(Math.max(1, most) / 4)))
   return Math.ceil(most / step) * step
 }
 
-function widthText(ms: number): string {
+function formatWidth(ms: number): string {
   if (ms >= DAY_MS) return counted(ms / DAY_MS, 'day')
   if (ms >= HOUR_MS) return counted(ms / HOUR_MS, 'hour')
   return ms >= MINUTE_MS ? counted(ms / MINUTE_MS, 'minute') : counted(ms / 1000, 'second')

@@ -6,23 +6,23 @@ export const OUTCOMES = ['denied', 'undecided', 'warned', 'admitted'] as const
 export type ReviewOutcome = (typeof OUTCOMES)[number]
 export type OutcomeCounts = Record<ReviewOutcome, number>
 
-export function noCounts(): OutcomeCounts {
+export function createCounts(): OutcomeCounts {
   return { denied: 0, undecided: 0, warned: 0, admitted: 0 }
 }
 
-export function totalOf({ denied, undecided, warned, admitted }: OutcomeCounts): number {
+export function sumCounts({ denied, undecided, warned, admitted }: OutcomeCounts): number {
   return denied + undecided + warned + admitted
 }
 
 /** What one policy made of a review, whatever other policies did. */
-export function outcomeOf({ status, action, verdict }: PolicyEvent): ReviewOutcome {
+export function getOutcome({ status, action, verdict }: PolicyEvent): ReviewOutcome {
   if (status === 'pass' || status === 'skip') return 'admitted'
   // A violation that an update did not bring has the action `deny`, and is admitted.
   if (action !== 'deny' || verdict === 'allow') return 'warned'
   return status === 'fail' ? 'denied' : 'undecided'
 }
 
-export function worseOf(a: ReviewOutcome, b: ReviewOutcome): ReviewOutcome {
+export function pickWorse(a: ReviewOutcome, b: ReviewOutcome): ReviewOutcome {
   return OUTCOMES.indexOf(a) <= OUTCOMES.indexOf(b) ? a : b
 }
 

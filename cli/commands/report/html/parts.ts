@@ -1,7 +1,7 @@
 import { numberText } from '#shared/apiserver/display/numbers.ts'
-import { html, type Markup } from '#shared/apiserver/display/page/html.ts'
 import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
 import { printable } from '#shared/reports/escape.ts'
+import { html, type Markup } from '#shared/reports/html/template.ts'
 import type { ReviewOutcome } from './counts.ts'
 
 /** `countersign report --html`: rows of one table on the page, worst first: other formats have everything. */
@@ -20,22 +20,22 @@ const FIRST_ROWS = 8
 const TEXT_CHARS = 300
 
 /** Text of the log on one line, without characters that reorder or hide what follows. */
-export function shown(text: string): string {
+export function shorten(text: string): string {
   return printable(text, TEXT_CHARS)
 }
 
 /** `2026-11-30 10:00`, in UTC. */
-export function timeText(time: number, to: 'day' | 'minute' | 'second' = 'minute'): string {
+export function formatTime(time: number, to: 'day' | 'minute' | 'second' = 'minute'): string {
   // The bar of the earliest date there is starts before it.
   const [day, clock = ''] = new Date(Math.max(time, -8.64e15)).toISOString().split('T')
   return `${day} ${clock.slice(0, { day: 0, minute: 5, second: 8 }[to])}`.trim()
 }
 
-export function percentOf(part: number, whole: number): string {
+export function formatPercent(part: number, whole: number): string {
   return `${whole === 0 ? 0 : Number(((100 * part) / whole).toFixed(2))}%`
 }
 
-export function card(id: string, title: string, note: string, body: Markup | false): Markup {
+export function renderCard(id: string, title: string, note: string, body: Markup | false): Markup {
   return html`<section class="card" id="${id}">
     <header><h2>${title}</h2><p class="muted">${note}</p></header>
     ${body}
@@ -43,7 +43,7 @@ export function card(id: string, title: string, note: string, body: Markup | fal
 }
 
 /** A cell with a number. On a narrow screen it shows the name of its column. */
-export function figure(label: string, text: string, className = ''): Markup {
+export function renderFigure(label: string, text: string, className = ''): Markup {
   return html`<td class="figure ${className}" data-label="${label}">${text}</td>`
 }
 
@@ -56,7 +56,7 @@ interface TableParts<Row> {
 }
 
 /** A table of bounded length that says what it leaves out. */
-export function table<Row>({ columns, rows, cells, isFull }: TableParts<Row>): Markup {
+export function renderTable<Row>({ columns, rows, cells, isFull }: TableParts<Row>): Markup {
   const listed = rows.slice(0, MAX_TALLY_ROWS)
   const [name, ...figures] = columns
   const left = rows.length - listed.length

@@ -29,7 +29,7 @@ export class RegistryTimes {
   add(review: string, images: readonly string[], ms: number): void {
     if (this.#seen.get(review)) return
     this.#seen.set(review, true)
-    const [registry, ...others] = new Set(images.map(registryOf))
+    const [registry, ...others] = new Set(images.map(getRegistry))
     const isOne = registry !== undefined && others.length === 0
     const times = isOne ? this.#times.at(registry, () => new Map()) : undefined
     // Three digits bound the number of different times.
@@ -42,14 +42,14 @@ export class RegistryTimes {
     const rows = [...this.#times.named].map(([registry, times]) => {
       const sorted = [...times].sort(([a], [b]) => a - b)
       const reviews = sorted.reduce((sum, [, count]) => sum + count, 0)
-      const at = (share: number) => nthOf(sorted, Math.ceil(share * reviews))
+      const at = (share: number) => getNth(sorted, Math.ceil(share * reviews))
       return { registry, reviews, median: at(0.5), p95: at(0.95), max: at(1) }
     })
     return rows.sort((a, b) => b.p95 - a.p95 || b.reviews - a.reviews)
   }
 }
 
-function nthOf(sorted: readonly [number, number][], rank: number): number {
+function getNth(sorted: readonly [number, number][], rank: number): number {
   let passed = 0
   for (const [ms, count] of sorted) {
     passed += count
@@ -58,6 +58,6 @@ function nthOf(sorted: readonly [number, number][], rank: number): number {
   return 0
 }
 
-function registryOf(image: string): string | undefined {
+function getRegistry(image: string): string | undefined {
   return isReference(image) ? parseReference(image).registry : undefined
 }

@@ -2,19 +2,19 @@ import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import { isRecord } from '#shared/json.ts'
 import { MAX_TALLIED_NAMES, REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
-import { type FoldOptions, isWanted, resourceName } from '../fold.ts'
-import { reasonsAbout } from '../reasons.ts'
-import { failingImages } from './blame.ts'
+import { type FoldOptions, getResourceName, matchesFilters } from '../fold.ts'
+import { findReasons } from '../reasons.ts'
+import { findFailingImages } from './blame.ts'
 import {
-  noCounts,
+  createCounts,
+  getOutcome,
   type OutcomeCounts,
-  outcomeOf,
+  pickWorse,
   Recent,
   type ReviewOutcome,
   Rows,
-  worseOf,
 } from './counts.ts'
-import { shown } from './parts.ts'
+import { shorten } from './parts.ts'
 import { RegistryTimes } from './registries.ts'
 import { Timeline } from './timeline.ts'
 
@@ -49,7 +49,7 @@ interface CountedReview {
 
 /** Counts the reviews of a log in bounded memory. The order of events does not matter. */
 export class Tally {
-  readonly total = noCounts()
+  readonly total = createCounts()
   readonly timeline = new Timeline()
   readonly policies = new Rows<OutcomeCounts>()
   readonly clusters = new Rows<OutcomeCounts>()
@@ -71,7 +71,7 @@ export class Tally {
   add(event: PolicyEvent): void {
     const time = Date.parse(event.time)
     const { cluster, phase, uid, verdict } = event
-    if (!isWanted(this.#filters, event, time) || event.dryRun) return
+    if (!matchesFilters(this.#filters, event, time) || event.dryRun) return
     if (verdict === 'deny' && this.#filters.admittedOnly) return
     // The time tells apart reviews that somebody sends by hand with one uid.
     const key = `${cluster} ${phase} ${uid} ${time}`
@@ -85,11 +85,11 @@ export class Tally {
     const variant = `${event.policy} ${event.autogen}`
     if (review.policies.includes(variant)) return
     review.policies.push(variant)
-    const outcome = outcomeOf(event)
+    const outcome = getOutcome(event)
     this.#worsen(review, outcome)
-    const policy = this.policies.at(event.policy ?? NO_POLICY, noCounts)
+    const policy = this.policies.at(event.policy ?? NO_POLICY, createCounts)
     if (policy) policy[outcome]++
-    const failing = outcome === 'admitted' ? [] : failingImages(event)
+    const failing = outcome === 'admitted' ? [] : findFailingImages(event)
     for (const each of event.images) {
       this.#countImage(each.image, failing.includes(each) ? outcome : 'admitted', review)
     }
@@ -109,9 +109,9 @@ export class Tally {
     // Only embedded metrics give a decision line a time.
     const stamp = isRecord(metrics) ? metrics.Timestamp : undefined
     const time = typeof stamp === 'number' ? stamp : Number.NEGATIVE_INFINITY
-    const named = [undefined, ...textsOf(policies, 'policy')]
-    if (!named.some((policy) => isWanted(this.#filters, { cluster, policy }, time))) return
-    this.registries.called.add(`${cluster} ${phase} ${uid} ${ms}`, textsOf(images, 'image'), ms)
+    const named = [undefined, ...getTexts(policies, 'policy')]
+    if (!named.some((policy) => matchesFilters(this.#filters, { cluster, policy }, time))) return
+    this.registries.called.add(`${cluster} ${phase} ${uid} ${ms}`, getTexts(images, 'image'), ms)
   }
 
   #begin(key: string, event: PolicyEvent, time: number): CountedReview {
@@ -126,12 +126,12 @@ export class Tally {
     this.#reviews.set(key, review)
     this.timeline.at(time).admitted++
     countIn(this.total, review)
-    countIn(this.clusters.at(event.cluster, noCounts), review)
+    countIn(this.clusters.at(event.cluster, createCounts), review)
     return review
   }
 
   #worsen(review: CountedReview, outcome: ReviewOutcome): void {
-    const worse = worseOf(review.outcome, outcome)
+    const worse = pickWorse(review.outcome, outcome)
     if (worse === review.outcome) return
     for (const counts of [...review.rows, this.timeline.at(review.time)]) {
       counts[review.outcome]--
@@ -144,7 +144,7 @@ export class Tally {
   #countImage(image: string, outcome: ReviewOutcome, review: CountedReview): void {
     // Images that pass must not use up the room of those that do not.
     const room = outcome === 'admitted' ? MAX_TALLIED_NAMES / 2 : MAX_TALLIED_NAMES
-    const counts = this.images.at(shortImage(image), noCounts, room)
+    const counts = this.images.at(shortenImage(image), createCounts, room)
     if (counts === undefined) return
     const known = review.images.find((each) => each.counts === counts)
     if (known === undefined) {
@@ -153,7 +153,7 @@ export class Tally {
       return
     }
     counts[known.outcome]--
-    known.outcome = worseOf(known.outcome, outcome)
+    known.outcome = pickWorse(known.outcome, outcome)
     counts[known.outcome]++
   }
 
@@ -172,15 +172,15 @@ function countWorkload(
 ): void {
   const { cluster, resource, policy = NO_POLICY, status, operation, action, mode } = event
   // The Pods of one controller are one workload.
-  const name = resource.generateName ? `${resource.generateName}*` : resourceName(event)
+  const name = resource.generateName ? `${resource.generateName}*` : getResourceName(event)
   const workload = [cluster, resource.namespace, resource.kind, name].filter(Boolean).join('/')
   const latest = {
     time: Date.parse(event.time),
     last: { policy, status, operation, action, mode },
-    message: shown(withoutDigests(event.message ?? '')),
+    message: shorten(withoutDigests(event.message ?? '')),
     images: failing.slice(0, FEW).map(({ image }) => ({
-      image: shortImage(image),
-      reasons: reasonsAbout(event, image).slice(0, FEW).map(shown),
+      image: shortenImage(image),
+      reasons: findReasons(event, image).slice(0, FEW).map(shorten),
     })),
     imageCount: failing.length,
   }
@@ -204,14 +204,14 @@ function countIn(counts: OutcomeCounts | undefined, review: CountedReview): void
 }
 
 /** An image by its tag, or else by the start of its digest. */
-function shortImage(image: string): string {
+function shortenImage(image: string): string {
   const at = image.indexOf('@')
   if (at < 0) return image
   const hasTag = image.lastIndexOf(':', at) > image.lastIndexOf('/', at)
   return image.slice(0, hasTag ? at : at + '@sha256:'.length + 12)
 }
 
-function textsOf(list: unknown, member: string): string[] {
+function getTexts(list: unknown, member: string): string[] {
   const values = Array.isArray(list) ? list.map((item) => isRecord(item) && item[member]) : []
   return values.filter((value) => typeof value === 'string')
 }

@@ -1,4 +1,4 @@
-import { noCounts, OUTCOMES, type OutcomeCounts } from './counts.ts'
+import { createCounts, OUTCOMES, type OutcomeCounts } from './counts.ts'
 
 /** `countersign report --html`: bars of the timeline, so that each is still visible on a phone. */
 const MAX_TIMELINE_BARS = 100
@@ -34,7 +34,7 @@ export class Timeline {
   bars(): { start: number; counts: OutcomeCounts }[] {
     return Array.from({ length: Math.max(0, this.#length()) }, (_, index) => {
       const start = this.#startOf(this.first) + index * this.widthMs
-      return { start, counts: this.#bars.get(start) ?? noCounts() }
+      return { start, counts: this.#bars.get(start) ?? createCounts() }
     })
   }
 
@@ -48,7 +48,7 @@ export class Timeline {
 
   #bar(time: number): OutcomeCounts {
     const start = this.#startOf(time)
-    const counts = this.#bars.get(start) ?? noCounts()
+    const counts = this.#bars.get(start) ?? createCounts()
     this.#bars.set(start, counts)
     return counts
   }

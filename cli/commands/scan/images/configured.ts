@@ -8,14 +8,17 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
 import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import { imageJudge } from '#shared/scan/images/judge.ts'
-import { bareConfig, granting } from '../../simulate/own/settings.ts'
+import { createImageJudge } from '#shared/scan/images/judge.ts'
+import { createBareConfig, withGrants } from '../../simulate/own/settings.ts'
 import type { OpenedImages, ScanImageOptions } from './types.ts'
 
 /** The image policies of a scan that has a config, registries or both. */
-export async function configuredImages(io: Io, options: ScanImageOptions): Promise<OpenedImages> {
+export async function loadConfiguredImages(
+  io: Io,
+  options: ScanImageOptions,
+): Promise<OpenedImages> {
   const project = options.config === undefined ? undefined : await readOwnFiles(options.config)
-  const { config, policyOptions } = project ?? (await bareConfig(io.env))
+  const { config, policyOptions } = project ?? (await createBareConfig(io.env))
   const named = (project && options.cluster) ?? config.clusters[0]?.name ?? ''
   const cluster = clusterNamed(config, named, options.config ?? '')
   const outside =
@@ -36,15 +39,15 @@ export async function configuredImages(io: Io, options: ScanImageOptions): Promi
       if (project === undefined && documents.every(isException)) return undefined
       const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
       const added = documents.filter((each) => !ownNames.has(nameIn(each, namespace)))
-      const judge = await imageJudge(documents, {
+      const judge = await createImageJudge(documents, {
         load: { ...load, defaultNamespace: namespace },
         now: Date.now(),
-        cluster: granting(added, cluster, namespace),
+        cluster: withGrants(added, cluster, namespace),
         services: outside?.forScan(),
       })
       return {
         ...judge,
-        errors: [...judge.errors, ...absentPolicies(cluster, documents, namespace)],
+        errors: [...judge.errors, ...findAbsentPolicies(cluster, documents, namespace)],
       }
     },
     policies: project?.files ?? [],
@@ -63,7 +66,7 @@ function nameIn(input: InputObject, namespace: string): string {
 }
 
 /** A misspelt name in the config would otherwise switch a policy off in silence. */
-function absentPolicies(
+function findAbsentPolicies(
   { name, policies = [] }: ClusterConfig,
   documents: readonly InputObject[],
   namespace: string,

@@ -14,7 +14,7 @@ type Answer<F extends (...args: never[]) => unknown> = Awaited<ReturnType<F>>
  * Clients that ask each question once, failures included, so that all objects of a scan see the same
  * registry. The engine alone shares no failure between requests, and a tag only for seconds.
  */
-export function askingOnce({ registry, verifier }: Live): Live {
+export function deduplicateCalls({ registry, verifier }: Live): Live {
   const descriptors = memo<Answer<RegistrySession['resolve']>['descriptor']>()
   const manifests = memo<Answer<RegistrySession['manifest']>>((found) => found?.bytes.length ?? 0)
   const blobs = memo<Answer<RegistrySession['blob']>>(({ length }) => length)
@@ -24,29 +24,29 @@ export function askingOnce({ registry, verifier }: Live): Live {
     found.status === 'verified' ? (found.payload.bytes?.length ?? 0) : 0,
   )
 
-  const shared = (session: RegistrySession, login?: CredentialNames): RegistrySession => ({
+  const shared = (session: RegistrySession, credentials?: CredentialNames): RegistrySession => ({
     async resolve(reference) {
       const repository = repositoryOf(reference)
       const descriptor = await descriptors(
-        [login, repository, reference.digest ?? reference.tag],
+        [credentials, repository, reference.digest ?? reference.tag],
         async () => (await session.resolve(reference)).descriptor,
       )
       // The next question is about the pinned image.
-      void descriptors([login, repository, descriptor.digest], async () => descriptor)
+      void descriptors([credentials, repository, descriptor.digest], async () => descriptor)
       return { reference, repository, descriptor }
     },
-    manifest: (...call) => manifests([login, call], () => session.manifest(...call)),
+    manifest: (...call) => manifests([credentials, call], () => session.manifest(...call)),
     blob: (repository, blob, maxBytes) =>
-      blobs([login, repository, blob.digest, blob.size, maxBytes], () =>
+      blobs([credentials, repository, blob.digest, blob.size, maxBytes], () =>
         session.blob(repository, blob, maxBytes),
       ),
     attestation: (repository, blob) =>
-      blobs([login, repository, blob.digest, blob.size], () =>
+      blobs([credentials, repository, blob.digest, blob.size], () =>
         session.attestation(repository, blob),
       ),
     blobStart: (...call) => session.blobStart(...call),
     maxAttestationBytes: session.maxAttestationBytes,
-    referrers: (...call) => referrers([login, call], () => session.referrers(...call)),
+    referrers: (...call) => referrers([credentials, call], () => session.referrers(...call)),
     withCredentials: (names) => shared(session.withCredentials(names), names),
     context: session.context,
     get calls() {

@@ -9,6 +9,6 @@ export async function openImages(io: Io, options: ScanImageOptions): Promise<Ope
   if (config === undefined && !options.images && options.registry === undefined) {
     return { images: undefined, policies: [], paths: [], notices: [], close: () => undefined }
   }
-  const { configuredImages } = await import('./configured.ts')
-  return configuredImages(io, { ...options, config })
+  const { loadConfiguredImages } = await import('./configured.ts')
+  return loadConfiguredImages(io, { ...options, config })
 }

@@ -11,7 +11,7 @@ const SIGNATURE_TAG = /\/manifests\/sha256-[^/]+$/
  * Answers from the layouts in a folder, and from `network` for repositories that have none. An image
  * that a layout lacks may well exist, so that is an outage and not a 404. Throws `CONFIG_INVALID`.
  */
-export async function recordedFetch(folder: string, network?: FetchPort): Promise<FetchPort> {
+export async function createRecordedFetch(folder: string, network?: FetchPort): Promise<FetchPort> {
   const found = await stat(folder).catch(() => undefined)
   if (!found?.isDirectory()) throw badInput(`--registry ${folder}: no such folder`)
   const unrecorded = (url: string) => {

@@ -2,10 +2,10 @@ import type { Io } from '#cli/common/io.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { ImageServices } from '#shared/scan/images/types.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
-import { localDeployment, localVariables } from '../../simulate/own/local.ts'
+import { getLocalVariables, toLocalDeployment } from '../../simulate/own/local.ts'
 import { projectClients } from '../../test/live.ts'
-import { askingOnce } from './once.ts'
-import { recordedFetch } from './recorded.ts'
+import { deduplicateCalls } from './once.ts'
+import { createRecordedFetch } from './recorded.ts'
 import type { ScanImageOptions } from './types.ts'
 
 /** All outside calls for one object, milliseconds: two webhooks with the longest timeout. */
@@ -29,10 +29,10 @@ export async function openServices(
   const fetch =
     options.registry === undefined
       ? globalThis.fetch
-      : await recordedFetch(options.registry, offline ? undefined : globalThis.fetch)
+      : await createRecordedFetch(options.registry, offline ? undefined : globalThis.fetch)
   // A scan needs no sealing key, no event sinks and no token for the cluster.
-  const local = await localDeployment({ config, policies: [], hash: '' }, cluster)
-  const env = { ...io.env, ...localVariables() }
+  const local = await toLocalDeployment({ config, policies: [], hash: '' }, cluster)
+  const env = { ...io.env, ...getLocalVariables() }
   const { live, http, notes } = await projectClients(
     { fetch, env, offline, config: local.config, layouts: options.registry },
     options.config !== undefined,
@@ -42,7 +42,7 @@ export async function openServices(
   const deadline = () =>
     AbortSignal.any([io.signal, closed.signal, AbortSignal.timeout(OBJECT_DEADLINE_MS)])
   return {
-    forScan: () => ({ live: askingOnce({ ...live, verifier }), http, deadline }),
+    forScan: () => ({ live: deduplicateCalls({ ...live, verifier }), http, deadline }),
     notes,
     close: () => closed.abort(),
   }

@@ -11,9 +11,9 @@ import { parseJsonObject } from '#shared/registry/json-object.ts'
 import { descriptorsOf } from '#shared/registry/manifest.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
 import type { Descriptor, RegistrySession } from '#shared/registry/types.ts'
-import { recordedFetch } from '../images/recorded.ts'
+import { createRecordedFetch } from '../images/recorded.ts'
 import type { ScanImageOptions } from '../images/types.ts'
-import { cached } from './cache.ts'
+import { readThroughCache } from './cache.ts'
 import { type LibraryContents, TOO_LARGE } from './contents.ts'
 import { unpackLayers } from './layers.ts'
 import { namesRegistry } from './source.ts'
@@ -38,12 +38,14 @@ export async function pullLibrary(
   let notes: readonly string[] = []
   const client = createRegistryClient({
     fetch:
-      registry === undefined ? fetch : await recordedFetch(registry, images ? fetch : undefined),
+      registry === undefined
+        ? fetch
+        : await createRecordedFetch(registry, images ? fetch : undefined),
     now: Date.now,
     async credentials(...asked) {
-      const logins = await readDockerLogins(io.env)
-      notes = logins.notes
-      return logins.credentials(...asked)
+      const dockerConfig = await readDockerLogins(io.env)
+      notes = dockerConfig.notes
+      return dockerConfig.credentials(...asked)
     },
     // The user named this host, unlike those of the images in a manifest.
     allowedHosts: [host],
@@ -73,15 +75,15 @@ async function pull(
   const { digest, text } = reference
   if (digest === undefined) throw await unpinned(reference, session)
   const repository = repositoryOf(reference)
-  const manifest = await cached(env, digest, async () => {
+  const manifest = await readThroughCache(env, digest, async () => {
     const found = await session.manifest(repository, digest)
     if (found === undefined) throw badInput('the registry has no such artifact')
     return found.bytes
   })
   const layers = await Promise.all(
-    layersOf(manifest).map(async (descriptor) => ({
+    getLayers(manifest).map(async (descriptor) => ({
       descriptor,
-      bytes: await cached(env, descriptor.digest, () =>
+      bytes: await readThroughCache(env, descriptor.digest, () =>
         session.blob(repository, descriptor, MAX_LIBRARY_BYTES),
       ),
     })),
@@ -100,7 +102,7 @@ async function unpinned(
   return badInput(`a tag can move, so a library needs a digest: ${advice}`)
 }
 
-function layersOf(manifest: Bytes): readonly Descriptor[] {
+function getLayers(manifest: Bytes): readonly Descriptor[] {
   const { layers } = parseJsonObject(manifest, 'the manifest')
   if (!Array.isArray(layers)) throw badInput('this is an index: name one of its manifests')
   if (layers.length > MAX_LIBRARY_LAYERS)

@@ -10,7 +10,7 @@ import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
  * The content of a valid digest, from the user's cache or else from `download`, which must verify it.
  * A cache that is damaged or cannot be written only costs a download.
  */
-export async function cached(
+export async function readThroughCache(
   env: Io['env'],
   digest: string,
   download: () => Promise<Bytes>,

@@ -18,7 +18,7 @@ export function isLibraryFile(name: string): boolean {
 }
 
 /** Throws `CONFIG_INVALID` if the bytes are not text. */
-export function libraryFile(name: string, bytes: Uint8Array): ScanFile {
+export function toLibraryFile(name: string, bytes: Uint8Array): ScanFile {
   try {
     return { name, text: decodeText(bytes) }
   } catch {

@@ -5,7 +5,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
-import { isLibraryFile, type LibraryContents, libraryFile, TOO_LARGE } from './contents.ts'
+import { isLibraryFile, type LibraryContents, TOO_LARGE, toLibraryFile } from './contents.ts'
 
 const TITLE = 'org.opencontainers.image.title'
 const KYVERNO_NAME = 'io.kyverno.image.name'
@@ -29,21 +29,23 @@ export async function unpackLayers(
   let bytesLeft = MAX_LIBRARY_BYTES
   for (const [index, { descriptor, bytes }] of layers.entries()) {
     const layer = `layer ${index + 1}`
-    const plain = inflated(bytes, bytesLeft, layer)
+    const plain = inflate(bytes, bytesLeft, layer)
     bytesLeft -= plain.length
     if (bytesLeft < 0) throw badInput(TOO_LARGE)
-    const entries = isTar(plain) ? await archived(plain, layer) : single(descriptor, plain, index)
+    const entries = isTar(plain)
+      ? await readArchive(plain, layer)
+      : single(descriptor, plain, index)
     if (entries.length === 0) unread.push(descriptor.annotations?.[TITLE] ?? layer)
     for (const entry of entries) {
       const written = prefix + path.posix.join('/', entry.name)
       const name = files.has(written) ? `${written}#${files.size + 1}` : written
-      files.set(name, libraryFile(name, entry.bytes))
+      files.set(name, toLibraryFile(name, entry.bytes))
     }
   }
   return { files: [...files.values()], unread }
 }
 
-function inflated(bytes: Uint8Array, maxBytes: number, layer: string): Uint8Array {
+function inflate(bytes: Uint8Array, maxBytes: number, layer: string): Uint8Array {
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes
   try {
     return gunzipSync(bytes, { maxOutputLength: maxBytes })
@@ -57,7 +59,7 @@ function isTar(bytes: Uint8Array): boolean {
   return magic.startsWith('ustar') && magic.includes('\0')
 }
 
-async function archived(tar: Uint8Array, layer: string) {
+async function readArchive(tar: Uint8Array, layer: string) {
   const entries = await unpackTar(tar, {
     strict: true,
     filter: ({ name, type }) => type !== 'directory' && isLibraryFile(name),

@@ -8,8 +8,8 @@ import type { ScanNotice } from '#shared/scan/report.ts'
 import type { ScanImageOptions } from '../images/types.ts'
 import { isToolFile } from '../sources/known.ts'
 import type { LibraryContents } from './contents.ts'
-import { localLibrary } from './local.ts'
-import { librarySource } from './source.ts'
+import { readLocalLibrary } from './local.ts'
+import { parseLibrarySource } from './source.ts'
 
 type Options = Pick<ScanImageOptions, 'registry' | 'images'>
 
@@ -22,7 +22,7 @@ export async function loadLibraries(
   const libraries: ScanFile[][] = []
   const notices: ScanNotice[] = []
   for (const reference of new Set(references)) {
-    const { files: found, unread = [] } = await filesOf(io, reference, options).catch(
+    const { files: found, unread = [] } = await getFiles(io, reference, options).catch(
       (thrown: unknown) => {
         const reason = thrown instanceof AdmissionError ? thrown.message : fileReason(thrown)
         throw badInput(`--library ${reference}: ${reason}`)
@@ -32,7 +32,7 @@ export async function loadLibraries(
     if (files.every(({ text }) => text.trim() === ''))
       throw badInput(`--library ${reference}: it holds no YAML or JSON`)
     libraries.push(files)
-    const source = librarySource(reference)
+    const source = parseLibrarySource(reference)
     if (source.kind === 'artifact' || source.digest !== undefined)
       notices.push({ type: 'info', message: `library ${reference} matches its digest` })
     if (unread.length > 0) {
@@ -43,9 +43,10 @@ export async function loadLibraries(
   return { files: libraries.flat(), notices }
 }
 
-async function filesOf(io: Io, reference: string, options: Options): Promise<LibraryContents> {
-  const source = librarySource(reference)
-  if (source.kind === 'path') return { files: await localLibrary(io, source.path, source.digest) }
+async function getFiles(io: Io, reference: string, options: Options): Promise<LibraryContents> {
+  const source = parseLibrarySource(reference)
+  if (source.kind === 'path')
+    return { files: await readLocalLibrary(io, source.path, source.digest) }
   const { pullLibrary } = await import('./artifact.ts')
   return pullLibrary(io, source.reference, options)
 }

@@ -7,10 +7,10 @@ import type { Io } from '#cli/common/io.ts'
 import { isDigest, sha256Digest } from '#shared/bytes.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
-import { isLibraryFile, libraryFile, TOO_LARGE } from './contents.ts'
+import { isLibraryFile, TOO_LARGE, toLibraryFile } from './contents.ts'
 
 /** The files of a library on disk or on standard input. Throws if they cannot be read or have another digest. */
-export async function localLibrary(
+export async function readLocalLibrary(
   io: Io,
   where: string,
   pin: string | undefined,
@@ -27,7 +27,7 @@ export async function localLibrary(
   )
   const digest = pin && (await sha256Digest(bytes))
   if (digest !== pin?.toLowerCase()) throw badInput(`the file has another digest, ${digest}`)
-  return [libraryFile(where === '-' ? STDIN : where, bytes)]
+  return [toLibraryFile(where === '-' ? STDIN : where, bytes)]
 }
 
 async function folderFiles(folder: string): Promise<ScanFile[]> {
@@ -39,7 +39,7 @@ async function folderFiles(folder: string): Promise<ScanFile[]> {
     if (!found.isFile()) continue
     size += found.size
     if (size > MAX_LIBRARY_BYTES) throw badInput(TOO_LARGE)
-    files.push(libraryFile(file, await readFile(file)))
+    files.push(toLibraryFile(file, await readFile(file)))
   }
   return files
 }

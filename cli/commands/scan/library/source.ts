@@ -11,7 +11,7 @@ const HOST = /^(localhost|[a-z0-9-]+(\.[a-z0-9-]+)+|[a-z0-9][a-z0-9.-]*:\d+)(?=\
 const VERSIONED = /\/[a-z0-9_-]+(:\w[\w.-]*(@[^/]+)?|@sha\d+:[^/]*)$/
 
 /** A text that could be a path is one, so that a typo is never sent to a registry. */
-export function librarySource(text: string): LibrarySource {
+export function parseLibrarySource(text: string): LibrarySource {
   if (text.startsWith(SCHEME)) return { kind: 'artifact', reference: text.slice(SCHEME.length) }
   if (existsSync(text)) return { kind: 'path', path: text }
   const [host] = HOST.exec(text) ?? []
@@ -22,8 +22,8 @@ export function librarySource(text: string): LibrarySource {
 }
 
 /** The files and folders among the arguments, without their digests. */
-export function libraryPaths(texts: readonly string[]): string[] {
-  return texts.map(librarySource).flatMap((each) => (each.kind === 'path' ? [each.path] : []))
+export function getLibraryPaths(texts: readonly string[]): string[] {
+  return texts.map(parseLibrarySource).flatMap((each) => (each.kind === 'path' ? [each.path] : []))
 }
 
 /** False for a reference that would default to Docker Hub. */

@@ -14,7 +14,11 @@ const PACE = {
 }
 
 /** Tells on standard error how far a long scan is, and ends one that is interrupted. */
-export function progressOn(io: Io, total: number, isQuiet: boolean): ScanPorts['progress'] {
+export function createProgressReporter(
+  io: Io,
+  total: number,
+  isQuiet: boolean,
+): ScanPorts['progress'] {
   const { firstMs, everyMs } = io.status ? PACE.terminal : PACE.log
   const show = io.status ?? ((line: string) => io.err(`${line}\n`))
   let tickAt = Date.now() + TICK_MS

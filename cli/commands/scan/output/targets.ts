@@ -9,23 +9,23 @@ export interface ReportTargets {
 }
 
 /** Reads every `-o FORMAT[=FILE]`. Throws `CONFIG_INVALID`. */
-export function targetsOf({ output = [], outputFile, dryRun }: ScanFlags): ReportTargets {
-  const named = [...new Set(output)].map(targetOf)
-  const targets = outputFile === undefined ? named : redirected(named, outputFile)
+export function parseTargets({ output = [], outputFile, dryRun }: ScanFlags): ReportTargets {
+  const named = [...new Set(output)].map(parseTarget)
+  const targets = outputFile === undefined ? named : redirect(named, outputFile)
   const [printed = 'text', second] = targets.filter(isPrinted).map(({ format }) => format)
-  if (second !== undefined) throw taken(second, `the ${printed} report`)
-  if (dryRun && printed !== 'text') throw taken(printed, 'the diff')
+  if (second !== undefined) throw createConflictError(second, `the ${printed} report`)
+  if (dryRun && printed !== 'text') throw createConflictError(printed, 'the diff')
   return { printed, filed: targets.filter((target) => !isPrinted(target)) }
 }
 
 /** `--output-file FILE` is `-o FORMAT=FILE` for the report that would be printed. */
-function redirected(targets: ReportTargets['filed'], file: string): ReportTargets['filed'] {
+function redirect(targets: ReportTargets['filed'], file: string): ReportTargets['filed'] {
   const [format = 'text', second] = targets.filter(isPrinted).map((each) => each.format)
   if (second !== undefined) throw badInput(`--output-file holds one report; use -o ${second}=FILE`)
-  return [...targets.filter((each) => !isPrinted(each)), targetOf(`${format}=${file}`)]
+  return [...targets.filter((each) => !isPrinted(each)), parseTarget(`${format}=${file}`)]
 }
 
-function targetOf(typed: string): ReportTargets['filed'][number] {
+function parseTarget(typed: string): ReportTargets['filed'][number] {
   const [name, file = '-'] = typed.split(/=(.*)/s)
   const format = REPORT_FORMATS.find((each) => each === name?.toLowerCase())
   if (format !== undefined && file !== '') return { format, file }
@@ -38,6 +38,6 @@ function isPrinted({ file }: { file: string }): boolean {
   return file === '-' || file === '/dev/stdout'
 }
 
-function taken(format: ReportFormat, by: string): Error {
+function createConflictError(format: ReportFormat, by: string): Error {
   return badInput(`-o ${format}: standard output already carries ${by}; use -o ${format}=FILE`)
 }

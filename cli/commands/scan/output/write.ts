@@ -12,7 +12,7 @@ const BATCH_CHARS = 64 * KIB
 /** Prints no faster than the reader reads. */
 export function printChunks(io: Io, chunks: Iterable<string>, print = io.out): Promise<void> {
   return io.killable(async () => {
-    for (const batch of batchesOf(chunks, io)) {
+    for (const batch of toBatches(chunks, io)) {
       print(batch)
       await io.drained()
     }
@@ -21,7 +21,7 @@ export function printChunks(io: Io, chunks: Iterable<string>, print = io.out): P
 
 /** Replaces a file atomically, or writes into a pipe or a device. Throws `CONFIG_INVALID`. */
 export async function writeChunks(io: Io, file: string, chunks: Iterable<string>): Promise<void> {
-  const content = batchesOf(chunks, io)
+  const content = toBatches(chunks, io)
   const isOpenAlready = /^\/dev\/(std|fd\/)/.test(file)
   if (!isOpenAlready && !isStream(statIfThere(file))) return writeWhole([{ file, content }])
   try {
@@ -32,7 +32,7 @@ export async function writeChunks(io: Io, file: string, chunks: Iterable<string>
   }
 }
 
-function* batchesOf(chunks: Iterable<string>, { signal }: Io): Generator<string> {
+function* toBatches(chunks: Iterable<string>, { signal }: Io): Generator<string> {
   let batch = ''
   for (const chunk of chunks) {
     batch += chunk

@@ -4,7 +4,7 @@ import ignore, { type Ignore } from 'ignore'
 import { badInput } from '#cli/common/errors.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
-import { diskPath, statIfThere, withSlashes } from './paths.ts'
+import { statIfThere, toDiskPath, withSlashes } from './paths.ts'
 
 export const IGNORE_FILE = '.countersignignore'
 
@@ -21,7 +21,7 @@ export class Exclusions {
   readonly #onRead: (file: string) => void
 
   constructor(patterns: readonly string[], onRead: (file: string) => void) {
-    this.#typed = patterns.length > 0 ? [rulesOf(path.resolve(), patterns.map(anchored))] : []
+    this.#typed = patterns.length > 0 ? [getRules(path.resolve(), patterns.map(anchor))] : []
     this.#onRead = onRead
   }
 
@@ -53,14 +53,14 @@ export class Exclusions {
     const isThere = statIfThere(file)?.isFile()
     if (isThere || folder === path.resolve()) this.#onRead(file)
     try {
-      return isThere ? [rulesOf(folder, decodeText(readFileSync(file)))] : []
+      return isThere ? [getRules(folder, decodeText(readFileSync(file)))] : []
     } catch (thrown) {
-      throw badInput(`cannot read ${diskPath(file).name}: ${fileReason(thrown)}`)
+      throw badInput(`cannot read ${toDiskPath(file).name}: ${fileReason(thrown)}`)
     }
   }
 }
 
-function rulesOf(folder: string, patterns: string | string[]): Rules {
+function getRules(folder: string, patterns: string | string[]): Rules {
   return { folder, patterns: ignore({ ignoreCase: false, allowRelativePaths: true }).add(patterns) }
 }
 
@@ -71,7 +71,7 @@ function nameFrom(folder: string, file: string): string {
 }
 
 /** On a command line, `./tests` and `$PWD/tests` are paths. As patterns they would match nothing. */
-function anchored(pattern: string): string {
+function anchor(pattern: string): string {
   const folder = path.dirname(pattern.replace(/\*.*/, '*'))
   const isAbsolute = path.isAbsolute(pattern) && folder !== '/' && existsSync(folder)
   return isAbsolute || /^\.\.?[\\/]/.test(pattern)

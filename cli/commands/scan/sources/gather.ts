@@ -4,12 +4,12 @@ import type { DiskWatch } from '#cli/common/watch.ts'
 import { isNoPolicyByName } from '#cli/config/left-out.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
-import { chartOf, hasManifests, isToolFile, KUSTOMIZATION } from './known.ts'
+import { findChart, hasManifests, isToolFile, KUSTOMIZATION } from './known.ts'
 import { PassedOver } from './omissions.ts'
-import { type DiskPath, diskPath, isWithin, realPath, statIfThere } from './paths.ts'
+import { type DiskPath, isWithin, resolveRealPath, statIfThere, toDiskPath } from './paths.ts'
 import { SourceReader } from './reader.ts'
-import { precisionOf, rootOf, type SourceRoot } from './roots.ts'
-import { filesBelow } from './walk.ts'
+import { getPrecision, parseRoot, type SourceRoot } from './roots.ts'
+import { findSourceFiles } from './walk.ts'
 
 /** Of two roots that name a file equally well, the earlier role gets it. */
 const ROLES = ['files', 'policies', 'old'] as const
@@ -42,8 +42,8 @@ export class SourceGatherer {
   constructor(io: Io, { exclude, reserved, outputs, watch }: Settings) {
     this.#reader = new SourceReader(io, this.omissions)
     this.#exclusions = new Exclusions(exclude, (file) => watch?.file(file))
-    this.#reserved = reserved.map(realPath)
-    this.#outputs = new Set(outputs.map(realPath))
+    this.#reserved = reserved.map(resolveRealPath)
+    this.#outputs = new Set(outputs.map(resolveRealPath))
     this.#watch = watch
   }
 
@@ -52,9 +52,9 @@ export class SourceGatherer {
     const parts: { role: Role; root: SourceRoot; found: SourceFile[] }[] = []
     for (const role of ROLES) {
       for (const typed of new Set(paths[role]))
-        parts.push({ role, root: await rootOf(typed), found: [] })
+        parts.push({ role, root: await parseRoot(typed), found: [] })
     }
-    for (const part of parts.toSorted((a, b) => precisionOf(b.root) - precisionOf(a.root))) {
+    for (const part of parts.toSorted((a, b) => getPrecision(b.root) - getPrecision(a.root))) {
       const { root, role } = part
       part.found = root.type === 'stream' ? await this.#piped(root) : this.#stored(root, role)
     }
@@ -93,7 +93,7 @@ export class SourceGatherer {
       return true
     }
     if (root.type === 'file') return statIfThere(root.real) && isExcluded(root, false) ? [] : [root]
-    const files = filesBelow(root, {
+    const files = findSourceFiles(root, {
       omissions: this.omissions,
       isMissed: (name) => role === 'policies' && !name.startsWith('.') && !isNoPolicyByName(name),
       isExcluded,
@@ -105,8 +105,8 @@ export class SourceGatherer {
             name === IGNORE_FILE || (wants(name) && !this.#outputs.has(path.join(real, name))),
         ),
     })
-    const isTold = this.omissions.isUnreadable(root.name) || (hasExcluded && role === 'files')
-    if (files.length === 0 && !isTold) {
+    const isReported = this.omissions.isUnreadable(root.name) || (hasExcluded && role === 'files')
+    if (files.length === 0 && !isReported) {
       const lack = root.type === 'glob' ? 'matches no file' : 'has no .yaml, .yml or .json file'
       this.omissions.addError(`${root.typed} ${lack}${hasExcluded ? ' that is not excluded' : ''}`)
     }
@@ -118,7 +118,7 @@ export class SourceGatherer {
     const earlier = this.#claims.get(real)
     if (earlier?.role === role) return false
     // `app --old app` applies what is already stored.
-    const isBoth = earlier && role === 'old' && precisionOf(earlier.root) === precisionOf(root)
+    const isBoth = earlier && role === 'old' && getPrecision(earlier.root) === getPrecision(root)
     const isFree = (!earlier || isBoth) && !this.#reserved.some((each) => isWithin(real, each))
     if (isFree) this.#claims.set(real, { role, root })
     else if (role === 'files') this.omissions.pass('used by the scan', name)
@@ -126,9 +126,9 @@ export class SourceGatherer {
   }
 
   #isTemplate({ absolute, real }: DiskPath): boolean {
-    const chart = chartOf(absolute) ?? chartOf(real)
+    const chart = findChart(absolute) ?? findChart(real)
     if (chart === undefined) return false
-    const { name } = diskPath(chart)
+    const { name } = toDiskPath(chart)
     this.omissions.addError(
       `${name} is a Helm chart, whose templates are no manifests yet: run "helm template ${name} | countersign scan -", or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
     )

@@ -56,7 +56,7 @@ function apiVersionOfDocument(document: string): string[] {
 }
 
 /** The folder of the Helm chart that renders this file, if it is a template. */
-export function chartOf(absolute: string): string | undefined {
+export function findChart(absolute: string): string | undefined {
   if (!absolute.includes('templates')) return undefined
   for (const { index } of absolute.matchAll(/[\\/]templates[\\/]/g)) {
     const folder = absolute.slice(0, index)

@@ -11,8 +11,8 @@ export interface DiskPath {
 }
 
 /** Names are relative to the working folder. Only an absolute path outside of it stays absolute. */
-export function diskPath(typed: string): DiskPath {
-  const [absolute, real] = [path.resolve(typed), realPath(typed)]
+export function toDiskPath(typed: string): DiskPath {
+  const [absolute, real] = [path.resolve(typed), resolveRealPath(typed)]
   const here = path.resolve()
   const near = path.isAbsolute(typed)
     ? [absolute, real].find((each) => isWithin(each, here))
@@ -21,7 +21,7 @@ export function diskPath(typed: string): DiskPath {
 }
 
 /** Asks nothing of the file system, so `real` is right only if the child is no link. */
-export function childOf(folder: DiskPath, child: string): DiskPath {
+export function joinChild(folder: DiskPath, child: string): DiskPath {
   return {
     name: folder.name === '.' ? child : ended(folder.name, '/') + child,
     absolute: ended(folder.absolute) + child,
@@ -30,12 +30,12 @@ export function childOf(folder: DiskPath, child: string): DiskPath {
 }
 
 /** Resolves links as far as the path exists. */
-export function realPath(file: string): string {
+export function resolveRealPath(file: string): string {
   try {
     return realpathSync.native(file)
   } catch {
     const folder = path.dirname(file)
-    return folder === file ? file : path.join(realPath(folder), path.basename(file))
+    return folder === file ? file : path.join(resolveRealPath(folder), path.basename(file))
   }
 }
 

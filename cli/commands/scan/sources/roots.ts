@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { MANIFEST_NAME, STDIN } from '#cli/common/input.ts'
-import { type DiskPath, diskPath, isStream, statIfThere, withSlashes } from './paths.ts'
+import { type DiskPath, isStream, statIfThere, toDiskPath, withSlashes } from './paths.ts'
 
 /** One path of the command line. For a glob, the folder before its first wildcard. */
 export interface SourceRoot extends DiskPath {
@@ -15,21 +15,21 @@ export function isStdin(typed: string): boolean {
   return typed === '-' || typed === '/dev/stdin'
 }
 
-export async function rootOf(typed: string): Promise<SourceRoot> {
+export async function parseRoot(typed: string): Promise<SourceRoot> {
   const wants = isManifestOrFolder
   if (isStdin(typed)) return { typed, type: 'stream', name: STDIN, absolute: '-', real: '-', wants }
   const stats = statIfThere(typed)
   // A file that exists is meant, whatever characters its name has.
-  const glob = stats === undefined ? await globOf(typed) : undefined
+  const glob = stats === undefined ? await getGlob(typed) : undefined
   const type = isStream(stats) ? 'stream' : stats?.isDirectory() ? 'folder' : 'file'
-  return glob ?? { ...diskPath(typed), typed, type, wants }
+  return glob ?? { ...toDiskPath(typed), typed, type, wants }
 }
 
 function isManifestOrFolder(steps: readonly string[], isFolder: boolean): boolean {
   return isFolder || MANIFEST_NAME.test(steps.at(-1) ?? '')
 }
 
-async function globOf(typed: string): Promise<SourceRoot | undefined> {
+async function getGlob(typed: string): Promise<SourceRoot | undefined> {
   const { default: picomatch } = await import('picomatch')
   const { base, glob, isGlob } = picomatch.scan(withSlashes(typed), { nonegate: true })
   if (!isGlob) return undefined
@@ -47,11 +47,11 @@ async function globOf(typed: string): Promise<SourceRoot | undefined> {
     const folders = isFolder ? steps : steps.slice(0, -1)
     return isUsual && folders.some((_, last) => matchesFolder(folders.slice(0, last + 1).join('/')))
   }
-  return { ...diskPath(base.replaceAll(/\\(.)/g, '$1') || '.'), typed, type: 'glob', wants }
+  return { ...toDiskPath(base.replaceAll(/\\(.)/g, '$1') || '.'), typed, type: 'glob', wants }
 }
 
 /** Higher for a root that names its files more exactly. */
-export function precisionOf({ type, real }: SourceRoot): number {
+export function getPrecision({ type, real }: SourceRoot): number {
   if (type === 'file' || type === 'stream') return Number.MAX_SAFE_INTEGER
   return 2 * real.split(path.sep).length + (type === 'glob' ? 1 : 0)
 }

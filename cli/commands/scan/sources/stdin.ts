@@ -8,7 +8,7 @@ const STDIN_WAIT_MS = 3000
  * Standard input, if something was sent there. CI jobs get a pipe that is empty or that stays idle.
  * An idle one cannot be told from a slow `helm template`, so it throws `CONFIG_INVALID`.
  */
-export async function pipedInput(io: Io): Promise<Io['input'] | undefined> {
+export async function detectPipedInput(io: Io): Promise<Io['input'] | undefined> {
   const chunks = io.input[Symbol.asyncIterator]()
   let timer: NodeJS.Timeout | undefined
   const patience = new Promise<undefined>((resolve) => {

@@ -1,6 +1,6 @@
 import { type Dirent, readdirSync, type Stats } from 'node:fs'
 import type { PassedOver } from './omissions.ts'
-import { childOf, type DiskPath, isWithin, realPath, statIfThere } from './paths.ts'
+import { type DiskPath, isWithin, joinChild, resolveRealPath, statIfThere } from './paths.ts'
 import type { SourceRoot } from './roots.ts'
 
 interface Guide {
@@ -18,7 +18,7 @@ interface Guide {
  * The files of a folder or a glob in the order of their names, then those behind links, so that a
  * file is met under its own name first. Synchronous, which costs a fraction of a promise per call.
  */
-export function filesBelow(root: SourceRoot, guide: Guide): DiskPath[] {
+export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
   const { omissions } = guide
   const files: DiskPath[] = []
   const entered = new Set<string>()
@@ -30,8 +30,8 @@ export function filesBelow(root: SourceRoot, guide: Guide): DiskPath[] {
     if (entered.has(key)) return
     entered.add(key)
     guide.onFolder(folder, (name) => root.wants([...steps, name], false))
-    for (const entry of entriesOf(folder, omissions)) {
-      const child = childOf(folder, entry.name)
+    for (const entry of getEntries(folder, omissions)) {
+      const child = joinChild(folder, entry.name)
       if (entry.isSymbolicLink()) links.push({ link: child, steps: [...steps, entry.name] })
       else visit(child, [...steps, entry.name], entry)
     }
@@ -54,7 +54,7 @@ export function filesBelow(root: SourceRoot, guide: Guide): DiskPath[] {
 
   if (statIfThere(root.real)) enter(root, [])
   for (const { link, steps } of links) {
-    const real = realPath(link.absolute)
+    const real = resolveRealPath(link.absolute)
     const type = statIfThere(real)
     const isLoop = type?.isDirectory() && (isWithin(link.real, real) || isWithin(root.real, real))
     if (type?.isDirectory()) guide.onLink(link)
@@ -69,7 +69,7 @@ function isAside(name: string, { type, typed }: SourceRoot): boolean {
   return (name.startsWith('.') || name === 'node_modules') && !isSpelled
 }
 
-function entriesOf(folder: DiskPath, omissions: PassedOver): Dirent[] {
+function getEntries(folder: DiskPath, omissions: PassedOver): Dirent[] {
   try {
     return readdirSync(folder.real, { withFileTypes: true }).sort((a, b) =>
       a.name < b.name ? -1 : 1,

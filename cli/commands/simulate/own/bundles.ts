@@ -25,7 +25,7 @@ export type PhaseApps = Record<Phase, App> & { close(): void }
 const ENTRY = 'index.mjs'
 
 /** The config and policies that the bundles in a folder were built with. Throws `CONFIG_INVALID`. */
-export async function builtDeployment(folder: string): Promise<Deployment> {
+export async function loadBuiltDeployment(folder: string): Promise<Deployment> {
   const mutate = await readEntry(folder, 'mutate')
   const validate = await readEntry(folder, 'validate')
   if (mutate.literal !== validate.literal)

@@ -13,12 +13,12 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { layoutFetch } from '../../test/layouts.ts'
 import { NO_FETCH, projectClients } from '../../test/live.ts'
-import { ownRoute } from '../hooks.ts'
+import { parseOwnRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
-import { LOCAL_SERVER, LOCAL_TOKEN, localDeployment, localVariables } from './local.ts'
+import { getLocalVariables, LOCAL_SERVER, LOCAL_TOKEN, toLocalDeployment } from './local.ts'
 import { ClusterLookups } from './lookups.ts'
-import { undecidedIfUnasked } from './offline.ts'
+import { markOfflineUndecided } from './offline.ts'
 import type { SimulatedProject } from './project.ts'
 
 interface OwnFunctions {
@@ -38,21 +38,21 @@ export async function startFunctions(
   session: SimulateSession,
 ): Promise<OwnFunctions> {
   const { bundles, offline } = session.options
-  const deployment = await localDeployment(project.deployment, project.cluster)
+  const deployment = await toLocalDeployment(project.deployment, project.cluster)
   const lookups = new ClusterLookups(capitalizedWords(deployment), session)
   const outside = await outsideFetch(session)
   const ports: FunctionPorts = {
-    env: { ...session.io.env, ...localVariables() },
+    env: { ...session.io.env, ...getLocalVariables() },
     fetch: async (url, init) =>
       url.startsWith(`${LOCAL_SERVER}/`) ? lookups.answer(new URL(url)) : outside(url, init),
   }
   const apps = await (bundles === undefined
-    ? composed(deployment, project, ports, session)
+    ? compose(deployment, project, ports, session)
     : startBundles(bundles, deployment, ports))
   const by = bundles === undefined ? 'in process' : 'bundle'
   const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
   const answer = createWebhookClient(apps, base, by)
-  return { answer: offline ? undecidedIfUnasked(answer) : answer, lookups, close: apps.close }
+  return { answer: offline ? markOfflineUndecided(answer) : answer, lookups, close: apps.close }
 }
 
 /** Among them is every kind that a policy names. */
@@ -74,7 +74,7 @@ async function outsideFetch({
   return layoutFetch(registry, network)
 }
 
-async function composed(
+async function compose(
   deployment: Deployment,
   { isConfigured }: SimulatedProject,
   ports: FunctionPorts,
@@ -101,7 +101,7 @@ async function composed(
 function createWebhookClient(apps: PhaseApps, base: string, by: string): WebhookClient {
   return async ({ url, phase, review = {} }) => {
     const started = performance.now()
-    const path = `${base}${ownRoute(url)?.rest}`
+    const path = `${base}${parseOwnRoute(url)?.rest}`
     const headers = new Map([['content-type', 'application/json']])
     const request = { method: 'POST', url: new URL(path, 'https://functions').href, headers }
     const reply = await apps[phase].fetch(request, { body: stringifyJson(review) })

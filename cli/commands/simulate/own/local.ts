@@ -11,7 +11,7 @@ export const LOCAL_SERVER = 'https://simulated-cluster.invalid'
 const KEY_VARIABLE = 'COUNTERSIGN_SIMULATION_KEY'
 
 /** A sealing key for one run, so that no seal of a simulation is valid in a cluster. */
-export function localVariables(): Record<string, string> {
+export function getLocalVariables(): Record<string, string> {
   return { [KEY_VARIABLE]: toBase64(crypto.getRandomValues(new Uint8Array(32))) }
 }
 
@@ -19,7 +19,7 @@ export function localVariables(): Record<string, string> {
  * A deployment that decides as the real one does, but asks its caller for no credentials, delivers
  * no events and follows no policy bundle.
  */
-export async function localDeployment(
+export async function toLocalDeployment(
   { config, policies }: Deployment,
   cluster: ClusterConfig,
 ): Promise<Deployment> {

@@ -36,7 +36,7 @@ export class ClusterLookups {
     const served = cluster?.catalog.resource({ group, version, resource })
     if (cluster === undefined || served === undefined) return absent({})
     const read = (object: JsonObject) => {
-      this.#session.secrecy.lookedUp(object)
+      this.#session.masker.lookedUp(object)
       return inVersionOf(served, object, cluster.catalog)
     }
     if (name !== undefined) {

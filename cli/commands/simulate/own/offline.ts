@@ -3,21 +3,21 @@ import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { parseLeniently } from '#shared/apiserver/webhooks/go-json.ts'
 
 /** What stands in for registries and key services under `--offline` fails with these words. */
-const UNASKED = /offline: (\S+ is not|no key service is) asked/
+const NOT_CALLED = /offline: (\S+ is not|no key service is) asked/
 
 /** Our functions deny what they cannot verify. If only `--offline` kept them from it, nobody knows. */
-export function undecidedIfUnasked(answer: WebhookClient): WebhookClient {
+export function markOfflineUndecided(answer: WebhookClient): WebhookClient {
   return async (call) => {
     const reply = await answer(call)
-    if (reply.type !== 'response' || !isDeniedUnasked(reply.body)) return reply
+    if (reply.type !== 'response' || !isDeniedOffline(reply.body)) return reply
     const reason = 'its verdict needs a registry or key service, which --offline forbids asking'
     return { by: reply.by, type: 'unknown', reason }
   }
 }
 
-function isDeniedUnasked(body: string): boolean {
+function isDeniedOffline(body: string): boolean {
   const parsed = parseLeniently(body)
   if ('error' in parsed) return false
   const causes = objectsAt(parsed.value, 'response', 'status', 'details', 'causes')
-  return causes.length > 0 && causes.every((cause) => UNASKED.test(stringAt(cause, 'message')))
+  return causes.length > 0 && causes.every((cause) => NOT_CALLED.test(stringAt(cause, 'message')))
 }

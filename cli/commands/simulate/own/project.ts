@@ -14,12 +14,12 @@ import { parseJson } from '#shared/json.ts'
 import { defaultWebhooks } from '../../webhooks/setup.ts'
 import { targetOf } from '../../webhooks/target.ts'
 import { minorOf } from '../../webhooks/version.ts'
-import { hooksAmong } from '../hooks.ts'
+import { findHooks } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
-import { builtDeployment } from './bundles.ts'
+import { loadBuiltDeployment } from './bundles.ts'
 import { LOCAL_TOKEN } from './local.ts'
 import { compileTogether } from './policies.ts'
-import { bareConfig, granting } from './settings.ts'
+import { createBareConfig, withGrants } from './settings.ts'
 
 /** Countersign's part in a simulation. */
 export interface SimulatedProject {
@@ -45,7 +45,7 @@ export async function readProject(
   const deployment = await (source === undefined
     ? bareDeployment(given, session)
     : deploymentAt(source, given, session))
-  const applied = hooksAmong(objects).find(({ own }) => own)?.own
+  const applied = findHooks(objects).find(({ own }) => own)?.own
   const { config } = deployment
   const named = options.cluster ?? (source && applied?.cluster)
   if (named && !options.cluster && !config.clusters.some(({ name }) => name === named)) {
@@ -53,7 +53,7 @@ export async function readProject(
       `the given webhooks are those of cluster ${named}, which ${source} does not have: choose one with --cluster, or use --no-project`,
     )
   }
-  const cluster = granting(
+  const cluster = withGrants(
     given,
     clusterNamed(config, named ?? config.clusters[0]?.name ?? '', source ?? ''),
     options.namespace,
@@ -89,7 +89,7 @@ async function deploymentAt(
   if (options.bundles !== undefined) {
     if (given.length > 0)
       throw badInput('--bundles have their image policies built in: leave out the given ones')
-    return builtDeployment(source)
+    return loadBuiltDeployment(source)
   }
   const tell: TellNote = ({ file, message }) => notes.add(`${file} ${message}`)
   const { deployment, policies: folder } = await loadDeployment(source, tell)
@@ -109,7 +109,7 @@ async function bareDeployment(
   given: readonly InputObject[],
   { io, options }: SimulateSession,
 ): Promise<Deployment> {
-  const { config, policyOptions } = await bareConfig(io.env)
+  const { config, policyOptions } = await createBareConfig(io.env)
   const defaultNamespace = options.namespace ?? 'default'
   return hashed(config, await compileTogether([], given, { ...policyOptions, defaultNamespace }))
 }

@@ -9,7 +9,7 @@ import type { InputObject } from '#shared/apiserver/source.ts'
 import { kmsSettingsOf } from '../../test/live.ts'
 
 /** Without a config, keys are found through the environment, and any login may be named. */
-export async function bareConfig(
+export async function createBareConfig(
   env: Io['env'],
 ): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {
   const { region } = kmsSettingsOf(env)
@@ -20,7 +20,7 @@ export async function bareConfig(
 }
 
 /** A cluster that lists its policies or exceptions gets the given ones too. */
-export function granting(
+export function withGrants(
   given: readonly InputObject[],
   cluster: ClusterConfig,
   namespace?: string,

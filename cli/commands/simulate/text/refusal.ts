@@ -3,7 +3,7 @@ import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { ServerStatus } from '#shared/apiserver/status.ts'
 import type { TraceStage, TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
-import { placeText, printable, type Sheet } from './sheet.ts'
+import { formatPlace, printable, type Sheet } from './sheet.ts'
 import { writeExpression } from './trace.ts'
 
 const INDENT = '    '
@@ -20,31 +20,33 @@ const ACTORS: Partial<Record<TraceStage, string>> = {
 }
 
 /** `validating webhook a.example.com (hooks.yaml:12)`. */
-export function actorOf({ stage, name, place }: TraceStep): string {
-  return `${ACTORS[stage] ?? "the API server's"} ${name}${place ? ` (${placeText(place)})` : ''}`
+export function describeActor({ stage, name, place }: TraceStep): string {
+  return `${ACTORS[stage] ?? "the API server's"} ${name}${place ? ` (${formatPlace(place)})` : ''}`
 }
 
 /** The API server's message, and the step that it comes from. */
-export function writeRefusal(sheet: Sheet, result: ChainResult): void {
+export function writeRefusal(printer: Sheet, result: ChainResult): void {
   const { status, steps, refusedAt = -1 } = result
-  sheet.gap()
+  printer.gap()
   // Not wrapped, so that it can be compared with an event or searched for.
-  for (const line of printable(kubectlText(status)).split('\n')) sheet.line('  ', ['red', line])
+  for (const line of printable(formatKubectl(status)).split('\n')) printer.line('  ', ['red', line])
   const cause = steps[refusedAt]
   if (cause === undefined) return
-  sheet.heading('Cause', `(HTTP ${status.code})`)
-  sheet.paragraph('  ', actorOf(cause))
-  const settings = settingsOf(cause)
-  if (settings) sheet.paragraph(INDENT, settings, 'dim')
+  printer.heading('Cause', `(HTTP ${status.code})`)
+  printer.paragraph('  ', describeActor(cause))
+  const settings = getSettings(cause)
+  if (settings) printer.paragraph(INDENT, settings, 'dim')
   const broken = (cause.expressions ?? []).filter(
     ({ name, value, error }) =>
       error !== undefined || (value === 'false' && name.startsWith('validations')),
   )
-  sheet.some(broken, MAX_LISTED, INDENT, (each) => writeExpression(sheet, INDENT, each))
-  sheet.some(contributions(result, cause), MAX_LISTED, '  ', (text) => sheet.paragraph('  ', text))
+  printer.some(broken, MAX_LISTED, INDENT, (each) => writeExpression(printer, INDENT, each))
+  printer.some(describeContributions(result, cause), MAX_LISTED, '  ', (text) =>
+    printer.paragraph('  ', text),
+  )
 }
 
-function kubectlText({ reason, message, details }: ServerStatus): string {
+function formatKubectl({ reason, message, details }: ServerStatus): string {
   if (reason === 'Unauthorized') return `error: You must be logged in to the server (${message})`
   if (reason !== 'Invalid') return `Error from server${reason && ` (${reason})`}: ${message}`
   const [kind, name] = [stringAt(details, 'kind'), stringAt(details, 'name')]
@@ -59,7 +61,7 @@ function kubectlText({ reason, message, details }: ServerStatus): string {
   return `The ${subject} is invalid: ${causes.length > 1 ? ['', ...causes].join('\n* ') : (causes[0] ?? message)}`
 }
 
-function settingsOf({ stage, parent, param, call }: TraceStep): string {
+function getSettings({ stage, parent, param, call }: TraceStep): string {
   return [
     parent && `${stage.endsWith('policy') ? 'binding' : 'configuration'} ${parent}`,
     param && `param ${param}`,
@@ -70,7 +72,7 @@ function settingsOf({ stage, parent, param, call }: TraceStep): string {
 }
 
 /** Earlier steps that may be to blame: those that used up the time, or that changed the object. */
-function contributions({ steps, status }: ChainResult, cause: TraceStep): string[] {
+function describeContributions({ steps, status }: ChainResult, cause: TraceStep): string[] {
   const mutators = steps.filter(
     (step) => step !== cause && /^mutating-(webhook|policy)/.test(step.stage),
   )
@@ -78,14 +80,14 @@ function contributions({ steps, status }: ChainResult, cause: TraceStep): string
     return mutators
       .filter(({ ms }) => ms > 0)
       .sort((a, b) => b.ms - a.ms)
-      .map((step) => `after ${durationText(step.ms)} in ${actorOf(step)}`)
+      .map((step) => `after ${durationText(step.ms)} in ${describeActor(step)}`)
   }
   if (cause.outcome !== 'denied') return []
   const lines = mutators.flatMap((step) => {
     if (step.outcome === 'unknown')
-      return [`unless ${actorOf(step)}, which was not asked, mends the object`]
-    if (step.outcome === 'ignored') return [`after the ignored failure of ${actorOf(step)}`]
-    return step.changes?.length ? [`after a change by ${actorOf(step)}`] : []
+      return [`unless ${describeActor(step)}, which was not asked, mends the object`]
+    if (step.outcome === 'ignored') return [`after the ignored failure of ${describeActor(step)}`]
+    return step.changes?.length ? [`after a change by ${describeActor(step)}`] : []
   })
   return [...new Set(lines)]
 }

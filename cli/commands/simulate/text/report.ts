@@ -1,11 +1,11 @@
-import { overallVerdict } from '#shared/apiserver/display/data.ts'
-import { mostTelling } from '#shared/apiserver/display/focus.ts'
+import { getOverallVerdict } from '#shared/apiserver/display/data.ts'
+import { pickMostRelevant } from '#shared/apiserver/display/focus.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { writeObject } from './object.ts'
-import { actorOf, writeRefusal } from './refusal.ts'
-import { placeText, Sheet, type SheetOptions, type Tone } from './sheet.ts'
-import { skippedOnAGuess, suspectsOf, writeGuesses, writeSuspects } from './suspects.ts'
+import { describeActor, writeRefusal } from './refusal.ts'
+import { formatPlace, Sheet, type SheetOptions, type Tone } from './sheet.ts'
+import { findSkippedByAssumption, findSuspects, writeGuesses, writeSuspects } from './suspects.ts'
 import { writeTrace } from './trace.ts'
 
 const TONES = { admitted: 'green', refused: 'red', undecided: 'yellow' } as const
@@ -14,50 +14,51 @@ const MAX_TRACED = 3
 const MAX_LISTED = 30
 
 /** The verdicts first, then their reasons, and the conclusion again where a terminal stops scrolling. */
-export function simulationText(
+export function formatSimulation(
   simulations: readonly Simulation[],
   notes: readonly string[],
   options: SheetOptions & { unsubmitted: number; isComplete: boolean },
 ): string {
-  const sheet = new Sheet(options)
-  const verdict = overallVerdict(simulations)
+  const printer = new Sheet(options)
+  const verdict = getOverallVerdict(simulations)
   const worst = simulations.filter(({ result }) => result.verdict === verdict)
-  const listed = sheet.verbose || simulations.length <= MAX_LISTED ? simulations : worst
-  sheet.some(listed, MAX_LISTED, '', (simulation) => writeVerdict(sheet, simulation))
-  if (verdict === 'undecided') writeSuspects(sheet, simulations)
-  if (verdict !== 'refused') writeGuesses(sheet, simulations)
-  const explained = sheet.verbose
+  const listed = printer.verbose || simulations.length <= MAX_LISTED ? simulations : worst
+  printer.some(listed, MAX_LISTED, '', (simulation) => writeVerdict(printer, simulation))
+  if (verdict === 'undecided') writeSuspects(printer, simulations)
+  if (verdict !== 'refused') writeGuesses(printer, simulations)
+  const explained = printer.verbose
     ? simulations
     : verdict === 'refused'
       ? worst
-      : mostTelling(worst).slice(0, MAX_TRACED)
-  const isTraced = sheet.verbose || explained.length <= MAX_TRACED
-  sheet.some(explained, MAX_LISTED, '', (simulation) => {
-    if (simulations.length > 1) sheet.heading(`── ${simulation.title} `.padEnd(sheet.columns, '─'))
-    if (simulation.result.verdict === 'refused') writeRefusal(sheet, simulation.result)
-    if (isTraced) writeDetails(sheet, simulation)
+      : pickMostRelevant(worst).slice(0, MAX_TRACED)
+  const isTraced = printer.verbose || explained.length <= MAX_TRACED
+  printer.some(explained, MAX_LISTED, '', (simulation) => {
+    if (simulations.length > 1)
+      printer.heading(`── ${simulation.title} `.padEnd(printer.columns, '─'))
+    if (simulation.result.verdict === 'refused') writeRefusal(printer, simulation.result)
+    if (isTraced) writeDetails(printer, simulation)
   })
-  if (verdict === 'refused') writeSuspects(sheet, worst)
-  writeList(sheet, 'Warnings', warningsOf(simulations), 'yellow')
-  writeAssumptions(sheet, simulations, options.isComplete)
-  writeList(sheet, 'Notes', notes)
-  sheet.gap()
-  sheet.paragraph('', conclusion(worst, simulations.length), TONES[verdict])
+  if (verdict === 'refused') writeSuspects(printer, worst)
+  writeList(printer, 'Warnings', getWarnings(simulations), 'yellow')
+  writeAssumptions(printer, simulations, options.isComplete)
+  writeList(printer, 'Notes', notes)
+  printer.gap()
+  printer.paragraph('', formatConclusion(worst, simulations.length), TONES[verdict])
   if (options.unsubmitted > 0)
-    sheet.line(['yellow', `Not submitted: ${counted(options.unsubmitted, 'object')}; see Notes.`])
+    printer.line(['yellow', `Not submitted: ${counted(options.unsubmitted, 'object')}; see Notes.`])
   if (!isTraced || explained.length < simulations.length)
-    sheet.line(['dim', '--verbose traces every request.'])
-  return sheet.toString()
+    printer.line(['dim', '--verbose traces every request.'])
+  return printer.toString()
 }
 
 function writeVerdict(
-  sheet: Sheet,
+  printer: Sheet,
   { title, owner, request, result: { verdict } }: Simulation,
 ): void {
   const source = owner
     ? `by ${request.user.username?.split(':').at(-1)}`
-    : placeText(request.locate?.(''))
-  sheet.row(
+    : formatPlace(request.locate?.(''))
+  printer.row(
     [
       [TONES[verdict], verdict.padEnd(11)],
       owner ? '└ ' : '',
@@ -68,61 +69,63 @@ function writeVerdict(
   )
 }
 
-function writeDetails(sheet: Sheet, simulation: Simulation): void {
-  writeTrace(sheet, simulation.result)
-  writeObject(sheet, simulation)
+function writeDetails(printer: Sheet, simulation: Simulation): void {
+  writeTrace(printer, simulation.result)
+  writeObject(printer, simulation)
   // Those of the API server repeat the trace. Those of a webhook can be all that it has to say.
   const annotations = Object.entries(simulation.result.auditAnnotations).filter(
-    ([key]) => sheet.verbose || !key.includes('.admission.k8s.io/'),
+    ([key]) => printer.verbose || !key.includes('.admission.k8s.io/'),
   )
   writeList(
-    sheet,
+    printer,
     'Audit annotations',
     annotations.map(([key, value]) => `${key}: ${value}`),
   )
 }
 
 function writeAssumptions(
-  sheet: Sheet,
+  printer: Sheet,
   simulations: readonly Simulation[],
   isComplete: boolean,
 ): void {
   const assumptions = simulations.flatMap(({ result }) => result.assumptions)
-  writeList(sheet, 'Assumptions', assumptions)
+  writeList(printer, 'Assumptions', assumptions)
   if (assumptions.length > 0 && !isComplete)
-    sheet.paragraph('  ', 'With --complete, what is not given does not exist.', 'dim')
+    printer.paragraph('  ', 'With --complete, what is not given does not exist.', 'dim')
 }
 
-function warningsOf(simulations: readonly Simulation[]): string[] {
+function getWarnings(simulations: readonly Simulation[]): string[] {
   return simulations.flatMap(({ title, result }) =>
     result.warnings.map((text) => (simulations.length > 1 ? `${title}: ${text}` : text)),
   )
 }
 
-function writeList(sheet: Sheet, title: string, texts: readonly string[], tone?: Tone): void {
+function writeList(printer: Sheet, title: string, texts: readonly string[], tone?: Tone): void {
   if (texts.length === 0) return
-  sheet.heading(title)
-  sheet.some([...new Set(texts)], MAX_LISTED, '  ', (text) => sheet.paragraph('  - ', text, tone))
+  printer.heading(title)
+  printer.some([...new Set(texts)], MAX_LISTED, '  ', (text) =>
+    printer.paragraph('  - ', text, tone),
+  )
 }
 
-function conclusion(worst: readonly Simulation[], total: number): string {
+function formatConclusion(worst: readonly Simulation[], total: number): string {
   const [first] = worst
   if (first === undefined) return 'Nothing was submitted.'
   const { verdict, steps, refusedAt = -1 } = first.result
   if (verdict === 'undecided')
-    return `Undecided: it depends on ${counted(suspectsOf(worst).length, 'webhook')} that could not be asked; see Suspects.`
+    return `Undecided: it depends on ${counted(findSuspects(worst).length, 'webhook')} that could not be asked; see Suspects.`
   if (verdict === 'admitted') {
     const what = total > 1 ? `all ${total} requests` : first.title
-    return `Admitted: ${[what, ...caveatsOf(worst)].join('; ')}.`
+    return `Admitted: ${[what, ...listCaveats(worst)].join('; ')}.`
   }
   const cause = steps[refusedAt]
   const what =
     worst.length > 1 ? `${worst.length} of ${total} requests, the first` : `${first.title},`
-  return `Refused: ${what} by ${cause ? actorOf(cause) : 'the API server'}.`
+  return `Refused: ${what} by ${cause ? describeActor(cause) : 'the API server'}.`
 }
 
 /** What a reader of the last line should not miss about requests that were admitted. */
-function caveatsOf(simulations: readonly Simulation[]): string[] {
+function listCaveats(simulations: readonly Simulation[]): string[] {
   const results = simulations.map(({ result }) => result)
   const keys = results.flatMap(({ auditAnnotations }) => Object.keys(auditAnnotations))
   const found = {
@@ -133,7 +136,7 @@ function caveatsOf(simulations: readonly Simulation[]): string[] {
     'ignored failure': results.flatMap(({ steps }) =>
       steps.filter(({ outcome }) => outcome === 'ignored'),
     ),
-    'unchecked namespaceSelector': skippedOnAGuess(simulations),
+    'unchecked namespaceSelector': findSkippedByAssumption(simulations),
   }
   return Object.entries(found).flatMap(([what, { length }]) =>
     length > 0 ? counted(length, what) : [],

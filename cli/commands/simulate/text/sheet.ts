@@ -22,7 +22,7 @@ export function printable(text: string, maxChars = MAX_TEXT_CHARS): string {
     .replaceAll(/(?!\n)[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, '')
 }
 
-export function placeText(place: InputPlace | undefined): string {
+export function formatPlace(place: InputPlace | undefined): string {
   return place === undefined ? '' : `${place.file}:${place.line}`
 }
 
@@ -49,7 +49,7 @@ export class Sheet {
 
   /** A line with a remark at the right edge, or below it if there is no room. */
   row(spans: readonly Span[], remark: string): void {
-    const room = this.columns - widthOf(spans)
+    const room = this.columns - getWidth(spans)
     const fits = remark === '' || remark.length + 2 <= room
     this.line(...spans, ['dim', fits && remark ? remark.padStart(room) : ''])
     if (!fits) this.line(['dim', remark.padStart(this.columns)])
@@ -88,6 +88,6 @@ export class Sheet {
   }
 }
 
-function widthOf(spans: readonly Span[]): number {
+function getWidth(spans: readonly Span[]): number {
   return spans.reduce((sum, span) => sum + (typeof span === 'string' ? span : span[1]).length, 0)
 }

@@ -2,17 +2,17 @@ import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '#shared/limits/api-server.ts'
-import { serviceAt } from '../hooks.ts'
-import { placeText, type Sheet } from './sheet.ts'
+import { parseServiceUrl } from '../hooks.ts'
+import { formatPlace, type Sheet } from './sheet.ts'
 
 const MAX_SUSPECTS = 12
 
 const keyOf = ({ stage, parent, name }: TraceStep) => `${stage} ${parent} ${name}`
-const isUnasked = ({ outcome }: TraceStep) => outcome === 'unknown'
+const isUncalled = ({ outcome }: TraceStep) => outcome === 'unknown'
 const isMutating = ({ stage }: TraceStep) => stage === 'mutating-webhook'
 const failsClosed = ({ call }: TraceStep) => call?.failurePolicy !== 'Ignore'
 const secondsOf = ({ call }: TraceStep) => call?.timeoutSeconds ?? 0
-const serviceOf = ({ call }: TraceStep) => serviceAt(call?.exchanges[0]?.call.url ?? '')
+const serviceOf = ({ call }: TraceStep) => parseServiceUrl(call?.exchanges[0]?.call.url ?? '')
 
 interface Suspect {
   step: TraceStep
@@ -20,10 +20,10 @@ interface Suspect {
 }
 
 /** The webhooks that match but could not be asked, those that refuse when they are down first. */
-export function suspectsOf(simulations: readonly Simulation[]): Suspect[] {
+export function findSuspects(simulations: readonly Simulation[]): Suspect[] {
   const found = new Map<string, Suspect>()
   for (const { request, result } of simulations) {
-    for (const step of result.steps.filter(isUnasked)) {
+    for (const step of result.steps.filter(isUncalled)) {
       const key = keyOf(step)
       const resources = found.get(key)?.resources ?? new Set<string>()
       found.set(key, { step, resources: resources.add(request.resource.resource) })
@@ -34,21 +34,21 @@ export function suspectsOf(simulations: readonly Simulation[]): Suspect[] {
   )
 }
 
-export function writeSuspects(sheet: Sheet, simulations: readonly Simulation[]): void {
-  const suspects = suspectsOf(simulations)
+export function writeSuspects(printer: Sheet, simulations: readonly Simulation[]): void {
+  const suspects = findSuspects(simulations)
   const [first] = suspects
   if (first === undefined) return
-  sheet.heading(
+  printer.heading(
     'Suspects',
     `(${counted(suspects.length, 'matching webhook')} that could not be asked)`,
   )
-  sheet.some(suspects, MAX_SUSPECTS, '  ', (suspect) => writeSuspect(sheet, suspect))
-  if (suspects.length > 1) writeTimeLimits(sheet, simulations)
-  writeNextSteps(sheet, first.step)
+  printer.some(suspects, MAX_SUSPECTS, '  ', (suspect) => writeSuspect(printer, suspect))
+  if (suspects.length > 1) writeTimeLimits(printer, simulations)
+  writeNextSteps(printer, first.step)
 }
 
 /** What was skipped only because a Namespace that was not given is taken to have no labels. */
-export function skippedOnAGuess(simulations: readonly Simulation[]): TraceStep[] {
+export function findSkippedByAssumption(simulations: readonly Simulation[]): TraceStep[] {
   const steps = simulations.flatMap(({ request: { namespace }, result }) => {
     const isGuessed = result.assumptions.some((text) =>
       text.startsWith(`namespace ${namespace} exists`),
@@ -60,33 +60,33 @@ export function skippedOnAGuess(simulations: readonly Simulation[]): TraceStep[]
   return [...new Map(steps.map((step) => [keyOf(step), step])).values()]
 }
 
-export function writeGuesses(sheet: Sheet, simulations: readonly Simulation[]): void {
-  const steps = skippedOnAGuess(simulations)
+export function writeGuesses(printer: Sheet, simulations: readonly Simulation[]): void {
+  const steps = findSkippedByAssumption(simulations)
   if (steps.length === 0) return
-  sheet.heading('May also apply', '(add the output of kubectl get namespaces -o yaml to know)')
-  sheet.some(steps, MAX_SUSPECTS, '  ', ({ name, place, reason }) => {
-    sheet.row(['  ', ['yellow', name]], placeText(place))
-    sheet.paragraph('    ', reason.replace(/, and namespace .*/, ''), 'dim')
+  printer.heading('May also apply', '(add the output of kubectl get namespaces -o yaml to know)')
+  printer.some(steps, MAX_SUSPECTS, '  ', ({ name, place, reason }) => {
+    printer.row(['  ', ['yellow', name]], formatPlace(place))
+    printer.paragraph('    ', reason.replace(/, and namespace .*/, ''), 'dim')
   })
 }
 
-function writeSuspect(sheet: Sheet, { step, resources }: Suspect): void {
+function writeSuspect(printer: Sheet, { step, resources }: Suspect): void {
   const service = serviceOf(step)?.service
-  sheet.row(['  ', ['yellow', step.name]], placeText(step.place))
-  sheet.paragraph(
+  printer.row(['  ', ['yellow', step.name]], formatPlace(step.place))
+  printer.paragraph(
     '    ',
     `${isMutating(step) ? 'mutates' : 'validates'} ${[...resources].join(', ')}${service ? ` through Service ${service}` : `; ${step.reason}`}`,
     'dim',
   )
   const effect = failsClosed(step) ? 'refuses the request' : 'is passed over'
-  sheet.paragraph(
+  printer.paragraph(
     '    ',
     `when down, it ${effect} after up to ${secondsOf(step)} s (failurePolicy ${step.call?.failurePolicy})`,
   )
 }
 
 /** Mutating webhooks are called in turn, validating ones all at once. */
-function summedSeconds(steps: readonly TraceStep[]): number {
+function sumSeconds(steps: readonly TraceStep[]): number {
   const inTurn = steps.filter(isMutating).reduce((sum, step) => sum + secondsOf(step), 0)
   return (
     inTurn +
@@ -94,25 +94,25 @@ function summedSeconds(steps: readonly TraceStep[]): number {
   )
 }
 
-function writeTimeLimits(sheet: Sheet, simulations: readonly Simulation[]): void {
+function writeTimeLimits(printer: Sheet, simulations: readonly Simulation[]): void {
   const sums = simulations.map(({ title, request, result }) => ({
     title,
-    seconds: summedSeconds(result.steps.filter(isUnasked)),
-    limit: limitMsOf(request) / 1000,
+    seconds: sumSeconds(result.steps.filter(isUncalled)),
+    limit: getLimitMs(request) / 1000,
   }))
   const [worst] = sums.sort((a, b) => b.seconds / b.limit - a.seconds / a.limit)
   if (worst === undefined) return
   const { title, seconds, limit } = worst
   const risk =
     seconds >= limit ? ' If they are slow, it times out whatever their failurePolicy.' : ''
-  sheet.gap()
-  sheet.paragraph(
+  printer.gap()
+  printer.paragraph(
     '  ',
     `Their time limits add up to ${seconds} s, and ${title} has ${limit} s.${risk}`,
   )
 }
 
-function limitMsOf({
+function getLimitMs({
   operation,
   name,
   timeoutMs = REQUEST_TIMEOUT_MS,
@@ -121,18 +121,18 @@ function limitMsOf({
   return Math.min(timeoutMs, isOneWrite ? WRITE_TIMEOUT_MS : REQUEST_TIMEOUT_MS)
 }
 
-function writeNextSteps(sheet: Sheet, step: TraceStep): void {
-  sheet.heading('To go on')
+function writeNextSteps(printer: Sheet, step: TraceStep): void {
+  printer.heading('To go on')
   if (step.call?.exchanges.at(-1)?.reply.by === 'in process') {
-    sheet.row(['  --registry <folder>'], 'to read recorded images; or leave out --offline')
+    printer.row(['  --registry <folder>'], 'to read recorded images; or leave out --offline')
     return
   }
-  sheet.row(["  --answer '*=allow'"], 'if all of them allow')
-  sheet.row([`  --answer ${step.name}=down`], 'or deny, timeout, garbage, delay:3s')
+  printer.row(["  --answer '*=allow'"], 'if all of them allow')
+  printer.row([`  --answer ${step.name}=down`], 'or deny, timeout, garbage, delay:3s')
   const { service = '', port } = serviceOf(step) ?? {}
   // The API server takes any text for a Service's name, and this one is pasted into a shell.
   const [, namespace, name] = /^([a-z\d-]+)\/([a-z\d-]+)$/.exec(service) ?? []
   if (name === undefined) return
-  sheet.row([`  --service ${service}=https://localhost:8443`], 'to ask it, while this runs:')
-  sheet.line(['dim', `      kubectl port-forward -n ${namespace} service/${name} 8443:${port}`])
+  printer.row([`  --service ${service}=https://localhost:8443`], 'to ask it, while this runs:')
+  printer.line(['dim', `      kubectl port-forward -n ${namespace} service/${name} 8443:${port}`])
 }

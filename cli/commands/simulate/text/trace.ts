@@ -10,7 +10,7 @@ import type {
 } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
 import { stringifyJson } from '#shared/json.ts'
-import { placeText, printable, type Sheet, type Tone } from './sheet.ts'
+import { formatPlace, printable, type Sheet, type Tone } from './sheet.ts'
 
 const TONES: Readonly<Record<StepOutcome, Tone>> = {
   skipped: 'dim',
@@ -30,16 +30,18 @@ const MAX_CHANGES = 6
 const MAX_REASON_CHARS = 400
 
 /** Every step under the heading of its stage. */
-export function writeTrace(sheet: Sheet, { steps, refusedAt = -1, ms }: ChainResult): void {
+export function writeTrace(printer: Sheet, { steps, refusedAt = -1, ms }: ChainResult): void {
   if (steps.length === 0) return
-  sheet.heading('Trace', ms > 0 ? `(${durationText(ms)})` : '')
-  for (const { key, items } of runsOf(steps, stageTitle)) {
-    sheet.line(`  ${key}`)
-    const folds = sheet.verbose ? [] : foldsOf(items.filter((step) => step !== steps[refusedAt]))
+  printer.heading('Trace', ms > 0 ? `(${durationText(ms)})` : '')
+  for (const { key, items } of runsOf(steps, formatStageTitle)) {
+    printer.line(`  ${key}`)
+    const folds = printer.verbose
+      ? []
+      : findFolds(items.filter((step) => step !== steps[refusedAt]))
     const folded = new Set(folds.flatMap(({ members }) => members))
-    for (const step of items) if (!folded.has(step)) writeStep(sheet, step)
+    for (const step of items) if (!folded.has(step)) writeStep(printer, step)
     for (const { outcome, members, label } of folds) {
-      sheet.line(
+      printer.line(
         '    ',
         [TONES[outcome], outcome.padEnd(9)],
         ['dim', `${members.length} ${label} (--verbose)`],
@@ -48,7 +50,7 @@ export function writeTrace(sheet: Sheet, { steps, refusedAt = -1, ms }: ChainRes
   }
 }
 
-function stageTitle({ stage, round, attempt }: TraceStep): string {
+function formatStageTitle({ stage, round, attempt }: TraceStep): string {
   return [
     STAGE_LABELS[stage],
     stage === 'validating-webhook' && 'in parallel',
@@ -66,7 +68,7 @@ interface Fold {
 }
 
 /** Most webhooks of a cluster are about other resources. They go first, so that near misses stay. */
-function foldsOf(steps: readonly TraceStep[]): Fold[] {
+function findFolds(steps: readonly TraceStep[]): Fold[] {
   const isUnrelated = ({ outcome, reason }: TraceStep) =>
     outcome === 'skipped' && /^no rule covers \S+ \S+$/.test(reason)
   const unrelated = steps.length > MAX_ALIKE ? steps.filter(isUnrelated) : []
@@ -82,26 +84,26 @@ function foldsOf(steps: readonly TraceStep[]): Fold[] {
   return folds.filter(({ members }) => members.length > 1)
 }
 
-function writeStep(sheet: Sheet, step: TraceStep): void {
+function writeStep(printer: Sheet, step: TraceStep): void {
   const { stage, name, outcome, changes = [], expressions = [] } = step
   const lead = ['    ', [TONES[outcome], outcome.padEnd(9)], name] as const
   // What the API server itself fills in is in the diff, and would bury what webhooks do.
-  const isBrief = !sheet.verbose && outcome === 'changed' && !/webhook|policy/.test(stage)
-  const room = sheet.columns - INDENT.length - name.length - 2
-  const remark = remarkOn(step)
+  const isBrief = !printer.verbose && outcome === 'changed' && !/webhook|policy/.test(stage)
+  const room = printer.columns - INDENT.length - name.length - 2
+  const remark = describeCall(step)
   const reason = isBrief
-    ? briefly(changes, room)
-    : sheet.verbose
+    ? summarizeChanges(changes, room)
+    : printer.verbose
       ? step.reason
       : printable(step.reason, MAX_REASON_CHARS)
   const fits = reason.length + (remark ? remark.length + 2 : 0) <= room
-  sheet.row([...lead, ['dim', fits ? `: ${reason}` : '']], remark)
-  if (!fits) sheet.paragraph(INDENT, reason, 'dim')
-  if (!isBrief) sheet.some(changes, MAX_CHANGES, INDENT, (change) => writeChange(sheet, change))
-  if (sheet.verbose) for (const each of expressions) writeExpression(sheet, INDENT, each)
+  printer.row([...lead, ['dim', fits ? `: ${reason}` : '']], remark)
+  if (!fits) printer.paragraph(INDENT, reason, 'dim')
+  if (!isBrief) printer.some(changes, MAX_CHANGES, INDENT, (change) => writeChange(printer, change))
+  if (printer.verbose) for (const each of expressions) writeExpression(printer, INDENT, each)
 }
 
-function briefly(changes: readonly ObjectChange[], room: number): string {
+function summarizeChanges(changes: readonly ObjectChange[], room: number): string {
   const fields = [
     ...new Set(
       changes.map(({ path }) =>
@@ -115,14 +117,14 @@ function briefly(changes: readonly ObjectChange[], room: number): string {
   return cut(fields, room)
 }
 
-function remarkOn({ call, outcome, ms, place, param }: TraceStep): string {
+function describeCall({ call, outcome, ms, place, param }: TraceStep): string {
   const by = outcome === 'unknown' ? undefined : call?.exchanges.at(-1)?.reply.by
-  return [by && `${durationText(ms)}, ${by}`, param && `param ${param}`, placeText(place)]
+  return [by && `${durationText(ms)}, ${by}`, param && `param ${param}`, formatPlace(place)]
     .filter(Boolean)
     .join('  ')
 }
 
-function writeChange(sheet: Sheet, { path, before, after }: ObjectChange): void {
+function writeChange(printer: Sheet, { path, before, after }: ObjectChange): void {
   const [tone, sign] =
     before === undefined
       ? (['green', '+'] as const)
@@ -132,24 +134,24 @@ function writeChange(sheet: Sheet, { path, before, after }: ObjectChange): void 
   const values = [before, after].flatMap((each) =>
     each === undefined ? [] : [stringifyJson(each)],
   )
-  const room = sheet.columns - INDENT.length - 2
-  const text = `${path}: ${values.map((each) => (sheet.verbose ? each : cut(each, room - 2))).join(' → ')}`
-  sheet.paragraph(
+  const room = printer.columns - INDENT.length - 2
+  const text = `${path}: ${values.map((each) => (printer.verbose ? each : cut(each, room - 2))).join(' → ')}`
+  printer.paragraph(
     `${INDENT}${sign} `,
-    sheet.verbose || values.length > 1 ? text : cut(text, room),
+    printer.verbose || values.length > 1 ? text : cut(text, room),
     tone,
   )
 }
 
 export function writeExpression(
-  sheet: Sheet,
+  printer: Sheet,
   indent: string,
   { name, expression, value, error, cost, place }: ExpressionTrace,
 ): void {
   const result = error === undefined ? `is ${value}` : `fails: ${error}`
-  sheet.paragraph(
+  printer.paragraph(
     indent,
-    `${name} ${result} (${[placeText(place), `cost ${cost}`].filter(Boolean).join(', ')})`,
+    `${name} ${result} (${[formatPlace(place), `cost ${cost}`].filter(Boolean).join(', ')})`,
   )
-  sheet.paragraph(`${indent}  `, expression.trim(), 'dim')
+  printer.paragraph(`${indent}  `, expression.trim(), 'dim')
 }

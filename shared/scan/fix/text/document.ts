@@ -4,10 +4,10 @@ import { readManifests } from '../../read/manifests.ts'
 import type { FieldSteps } from '../../report.ts'
 import type { FieldEdit, RefuseEdit } from '../edit.ts'
 import { withEdits } from './expected.ts'
-import { obstacleTo } from './obstacles.ts'
-import { removingSplices } from './remove.ts'
-import { settingSplices } from './set.ts'
-import { EditedSource, spliced, startOf } from './source.ts'
+import { findObstacle } from './obstacles.ts'
+import { planRemoval } from './remove.ts'
+import { planAssignment } from './set.ts'
+import { applySplices, EditedSource, getStart } from './source.ts'
 import { hasAction } from './templates.ts'
 
 /** A document that is edited, characters: its syntax tree takes about a hundred times as much memory. */
@@ -41,7 +41,7 @@ export function editDocument(text: string, targets: readonly ObjectEdits[]): str
       ? 'the object holds template actions'
       : undefined
     const edits = target.edits.filter((edit) => {
-      const why = object && node ? (template ?? obstacleTo(edit, source, node, object)) : UNPROVEN
+      const why = object && node ? (template ?? findObstacle(edit, source, node, object)) : UNPROVEN
       if (why !== undefined) target.refuse(edit, why)
       return why === undefined
     })
@@ -71,7 +71,7 @@ function objectAround(
   path: FieldSteps = [],
 ): { node: unknown; path: FieldSteps } {
   const list = source.child(node, 'items')
-  if (!isSeq(list) || offset < startOf(list) || offset >= source.endOf(list)) return { node, path }
+  if (!isSeq(list) || offset < getStart(list) || offset >= source.endOf(list)) return { node, path }
   let [low, high] = [0, list.items.length - 1]
   while (low < high) {
     const middle = (low + high) >> 1
@@ -83,12 +83,12 @@ function objectAround(
 
 /** Removals go last and on their own, as they shift indices and depend on which entries remain. */
 function applyEdits(source: EditedSource, edits: readonly FieldEdit[]): string {
-  const text = spliced(source.text, settingSplices(source, edits))
+  const text = applySplices(source.text, planAssignment(source, edits))
   const removals = edits.filter(({ fix }) => fix.type === 'remove')
   if (removals.length === 0) return text
-  return spliced(
+  return applySplices(
     text,
-    removingSplices(text === source.text ? source : new EditedSource(text), removals),
+    planRemoval(text === source.text ? source : new EditedSource(text), removals),
   )
 }
 

@@ -2,7 +2,7 @@ import { grouped } from '../../../grouped.ts'
 import { getOwn, isJsonObject, type JsonValue, setOwn } from '../../../json.ts'
 import type { FieldEdit } from '../edit.ts'
 
-export function memberOf(
+export function getMember(
   holder: JsonValue | undefined,
   step: string | number,
 ): JsonValue | undefined {
@@ -21,7 +21,7 @@ export function withEdits(
   if (first.path.length === depth) return first.fix.type === 'set' ? first.fix.value : undefined
   const below = grouped(edits, ({ path }) => path[depth] ?? '')
   const edited = (step: string | number) =>
-    withEdits(memberOf(value, step), below.get(step) ?? [], depth + 1)
+    withEdits(getMember(value, step), below.get(step) ?? [], depth + 1)
   if (Array.isArray(value))
     return value.map((_, index) => edited(index)).filter((item) => item !== undefined)
   const copy = isJsonObject(value) ? { ...value } : {}

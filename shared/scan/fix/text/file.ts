@@ -1,6 +1,6 @@
 import { grouped } from '../../../grouped.ts'
 import { editDocument, type ObjectEdits } from './document.ts'
-import { spliced } from './source.ts'
+import { applySplices } from './source.ts'
 
 /** Where a document starts. */
 interface Start {
@@ -24,7 +24,7 @@ export function editFile(text: string, targets: readonly ObjectEdits[]): string 
     const end = starts[index + 1]?.offset ?? text.length
     return inside ? { start, end, text: editDocument(text.slice(start, end), inside) } : []
   })
-  return spliced(text, splices)
+  return applySplices(text, splices)
 }
 
 /** At a `---`, after a `...`, or where one JSON object follows another. */

@@ -1,7 +1,7 @@
 import { isAlias, isCollection, isMap, isNode, isPair, isScalar } from 'yaml'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import type { FieldEdit } from '../edit.ts'
-import { memberOf } from './expected.ts'
+import { getMember } from './expected.ts'
 import { type EditedSource, isBlockScalar } from './source.ts'
 import { hasVariable } from './templates.ts'
 
@@ -10,7 +10,7 @@ const VARIABLE = 'a variable stands there'
 const UNUSUAL = 'it is not written as a plain or quoted scalar'
 
 /** Why a field must not be edited, if anything speaks against it. `root` is the node of `object`. */
-export function obstacleTo(
+export function findObstacle(
   edit: FieldEdit,
   source: EditedSource,
   root: unknown,
@@ -24,7 +24,7 @@ export function obstacleTo(
     if (!hasRoomFor(value, step)) return 'the manifest has no place for it'
     parent = node
     node = source.child(parent, step)
-    value = memberOf(value, step)
+    value = getMember(value, step)
     if (node === undefined && value !== undefined) return SHARED
     // A key without a colon has no node, and a tag would apply to the new value.
     if (node === null || (isScalar(node) && node.tag !== undefined)) return UNUSUAL
@@ -41,7 +41,7 @@ export function obstacleTo(
 /** Missing mappings can be created, but missing list items cannot. */
 function hasRoomFor(holder: JsonValue | undefined, step: string | number): boolean {
   return typeof step === 'number'
-    ? memberOf(holder, step) !== undefined
+    ? getMember(holder, step) !== undefined
     : isJsonObject(holder ?? {})
 }
 

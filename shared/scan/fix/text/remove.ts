@@ -2,7 +2,7 @@ import { isCollection, isMap, isPair, type YAMLMap, type YAMLSeq } from 'yaml'
 import { grouped } from '../../../grouped.ts'
 import type { FieldSteps } from '../../report.ts'
 import type { FieldEdit } from '../edit.ts'
-import { type EditedSource, insertion, startOf, type TextSplice } from './source.ts'
+import { createInsertion, type EditedSource, getStart, type TextSplice } from './source.ts'
 
 type Parent = YAMLMap | YAMLSeq
 
@@ -10,7 +10,7 @@ type Parent = YAMLMap | YAMLSeq
 const GAP = /(?:\s+|#[^\r\n]*)*/y
 
 /** The splices that remove fields but keep their comments. Paths start at the document's root. */
-export function removingSplices(source: EditedSource, edits: readonly FieldEdit[]): TextSplice[] {
+export function planRemoval(source: EditedSource, edits: readonly FieldEdit[]): TextSplice[] {
   const nodeAt = (path: FieldSteps) =>
     path.reduce<unknown>((node, step) => source.child(node, step), source.root)
   const entryAt = (path: FieldSteps) => {
@@ -32,8 +32,8 @@ function* removeFromBlock(
   gone: ReadonlySet<unknown>,
 ): Generator<TextSplice> {
   // The first entry can share its line with a dash, and the next one then moves up.
-  let followsDash = !source.startsLine(startOf(parent))
-  let start = startOf(parent)
+  let followsDash = !source.startsLine(getStart(parent))
+  let start = getStart(parent)
   for (const entry of parent.items) {
     const end = source.lineEnd(source.endOf(entry))
     if (!gone.has(entry)) followsDash = false
@@ -53,11 +53,11 @@ function* removeFromBlock(
 /** Without entries it would be null, so it becomes `{}` or `[]`. */
 function emptyBlock(source: EditedSource, parent: Parent, holder: unknown): TextSplice[] {
   const empty = isMap(parent) ? '{}' : '[]'
-  const [start, end] = [startOf(parent), source.lineEnd(source.endOf(parent))]
+  const [start, end] = [getStart(parent), source.lineEnd(source.endOf(parent))]
   const lines = withoutLines(source, start, end)
   if (!isPair(holder)) return [{ start, end, text: empty + lines.text }]
   const afterKey = source.after(/[ \t]*:(?:[ \t]+[&!]\S+)*/y, source.endOf(holder.key))
-  return [insertion(afterKey, ` ${empty}`), lines]
+  return [createInsertion(afterKey, ` ${empty}`), lines]
 }
 
 function* removeFromFlow(
@@ -80,7 +80,7 @@ function* removeFromFlow(
 }
 
 function withoutFlowEntry(source: EditedSource, entry: unknown, isAtEnd: boolean): TextSplice {
-  const [start, end] = [startOf(entry), source.after(/[ \t]*,/y, source.endOf(entry))]
+  const [start, end] = [getStart(entry), source.after(/[ \t]*,/y, source.endOf(entry))]
   const next = source.after(/[ \t]*/y, end)
   const startsLine = source.startsLine(start)
   const endsLine = /[#\r\n]/.test(source.text.charAt(next))

@@ -23,12 +23,12 @@ export interface TextSplice {
   text: string
 }
 
-export function insertion(at: number, text: string): TextSplice {
+export function createInsertion(at: number, text: string): TextSplice {
   return { start: at, end: at, text }
 }
 
 /** Insertions at one offset keep their order. */
-export function spliced(text: string, splices: readonly TextSplice[]): string {
+export function applySplices(text: string, splices: readonly TextSplice[]): string {
   let [result, at] = ['', 0]
   for (const splice of [...splices].sort((a, b) => a.start - b.start || a.end - b.end)) {
     result += text.slice(at, splice.start) + splice.text
@@ -38,15 +38,15 @@ export function spliced(text: string, splices: readonly TextSplice[]): string {
 }
 
 /** Where a node or a pair starts. */
-export function startOf(node: unknown): number {
-  if (isPair(node)) return startOf(node.key)
+export function getStart(node: unknown): number {
+  if (isPair(node)) return getStart(node.key)
   return isNode(node) ? (node.range?.[0] ?? 0) : 0
 }
 
 /** The scalar, alias or flow collection that a node or a pair ends with. */
-export function lastLeaf(node: unknown): Node | undefined {
-  if (isPair(node)) return lastLeaf(node.value ?? node.key)
-  if (isCollection(node) && !node.flow) return lastLeaf(node.items.at(-1))
+export function findLastLeaf(node: unknown): Node | undefined {
+  if (isPair(node)) return findLastLeaf(node.value ?? node.key)
+  if (isCollection(node) && !node.flow) return findLastLeaf(node.items.at(-1))
   return isNode(node) ? node : undefined
 }
 
@@ -74,7 +74,7 @@ export class EditedSource {
     const root = document?.errors.length === 0 ? document.contents : null
     this.root = root
     this.newline = /\r\n?|\n/.exec(text)?.[0] ?? '\n'
-    this.isJson = isMap(root) && root.flow === true && text[startOf(root.items[0])] === '"'
+    this.isJson = isMap(root) && root.flow === true && text[getStart(root.items[0])] === '"'
     this.unit = this.#unitIn(root) || '  '
     if (text.includes('*')) visit(root, { Alias: (_, { source }) => void this.aliased.add(source) })
   }
@@ -93,14 +93,14 @@ export class EditedSource {
 
   /** Where a node or a pair ends, before any comment or line end. */
   endOf(node: unknown): number {
-    const leaf = lastLeaf(node)
+    const leaf = findLastLeaf(node)
     const [start = 0, end = 0] = leaf?.range ?? []
     if (start === end) return this.beforeBlanks(end)
     return isBlockScalar(leaf) ? this.beforeNewline(end) : end
   }
 
   textOf(node: unknown): string {
-    return this.text.slice(startOf(node), this.endOf(node))
+    return this.text.slice(getStart(node), this.endOf(node))
   }
 
   commentsIn(start: number, end: number): string[] {
@@ -134,7 +134,7 @@ export class EditedSource {
 
   /** The spaces that line something up with a node. */
   alignedWith(node: unknown): string {
-    return ' '.repeat(startOf(node) - this.lineStart(startOf(node)))
+    return ' '.repeat(getStart(node) - this.lineStart(getStart(node)))
   }
 
   /** The end of a sticky pattern, or `at` if it does not match there. */
@@ -159,8 +159,8 @@ export class EditedSource {
     for (const { key, value } of isMap(node) ? node.items : []) {
       const first = isMap(value) ? value.items[0] : undefined
       const unit =
-        first && this.startsLine(startOf(first))
-          ? this.indentAt(startOf(first)).slice(this.alignedWith(key).length)
+        first && this.startsLine(getStart(first))
+          ? this.indentAt(getStart(first)).slice(this.alignedWith(key).length)
           : this.#unitIn(value)
       if (unit !== '') return unit
     }

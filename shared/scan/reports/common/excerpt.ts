@@ -56,11 +56,14 @@ export class Excerpts {
     const isWhole = lead.length <= MAX_EXCERPT_CHARS && ONLY_KEYS.test(lead)
     const isKeyAlone = rest.startsWith(':')
     return {
-      parents: isWhole ? parentsOf(lines, line) : [],
+      parents: isWhole ? getParents(lines, line) : [],
       line,
       before: isWhole ? spaced(lead) : '… ',
-      marked: printable(isKeyAlone ? region : masked(region, object, findings), MAX_EXCERPT_CHARS),
-      after: punctuationOf(rest),
+      marked: printable(
+        isKeyAlone ? region : maskText(region, object, findings),
+        MAX_EXCERPT_CHARS,
+      ),
+      after: getPunctuation(rest),
     }
   }
 
@@ -74,7 +77,7 @@ export class Excerpts {
   }
 }
 
-function masked(region: string, object: ScannedObject, findings: readonly ScanFinding[]): string {
+function maskText(region: string, object: ScannedObject, findings: readonly ScanFinding[]): string {
   const match = KEY.exec(region)
   const lead = match?.[0] ?? ''
   const key = match?.[1] ?? match?.[2] ?? match?.[3] ?? ''
@@ -85,7 +88,7 @@ function masked(region: string, object: ScannedObject, findings: readonly ScanFi
   return isConfidential({ key, value }, object, findings) ? lead + HIDDEN : region
 }
 
-function punctuationOf(rest: string): string {
+function getPunctuation(rest: string): string {
   if (rest === '' || rest === ':') return rest
   const kept = ONLY_PUNCTUATION.exec(rest)?.[0] ?? ''
   const isCut = kept.length < rest.length && rest[kept.length] !== '#'
@@ -93,13 +96,13 @@ function punctuationOf(rest: string): string {
 }
 
 /** The nearest lines that enclose this one, by their indentation. */
-function parentsOf(lines: readonly string[], line: number): SourceExcerpt['parents'] {
+function getParents(lines: readonly string[], line: number): SourceExcerpt['parents'] {
   const parents: SourceExcerpt['parents'] = []
   const first = Math.max(1, line - MAX_PARENT_DISTANCE)
-  let depth = depthOf(lines[line - 1] ?? '')
+  let depth = getDepth(lines[line - 1] ?? '')
   for (let at = line - 1; at >= first && depth > 0 && parents.length < MAX_EXCERPT_PARENTS; at--) {
     const text = lines[at - 1] ?? ''
-    const own = depthOf(text)
+    const own = getDepth(text)
     if (own >= depth) continue
     if (text.startsWith('---')) break
     depth = own
@@ -110,7 +113,7 @@ function parentsOf(lines: readonly string[], line: number): SourceExcerpt['paren
 }
 
 /** A list may be indented no further than its key, so a dash counts as half a step. */
-function depthOf(text: string): number {
+function getDepth(text: string): number {
   const indent = text.length - text.trimStart().length
   if (indent === text.length || text[indent] === '#') return Number.POSITIVE_INFINITY
   return text[indent] === '-' ? indent + 0.5 : indent

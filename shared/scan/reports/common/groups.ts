@@ -8,7 +8,7 @@ export interface ObjectFinding {
 }
 
 /** The findings that are not waived, or those that `isWanted` picks, each with its object. */
-export function findingsOf(
+export function listFindings(
   { objects }: Pick<ScanReport, 'objects'>,
   isWanted = (finding: ScanFinding) => !finding.waiver,
 ): ObjectFinding[] {
@@ -20,7 +20,7 @@ export function findingsOf(
 }
 
 /** The findings of one object that point at the same spot, from top to bottom. */
-export function byPlace(findings: readonly ScanFinding[]): NonEmpty<ScanFinding>[] {
+export function groupByPlace(findings: readonly ScanFinding[]): NonEmpty<ScanFinding>[] {
   const groups: NonEmpty<ScanFinding>[] = []
   for (const finding of findings.toSorted(comparePlaces)) {
     const last = groups[groups.length - 1]
@@ -35,6 +35,6 @@ function comparePlaces(a: ScanFinding, b: ScanFinding): number {
 }
 
 /** The first few items. A single one more takes no more room than saying that it was left out. */
-export function firstFew<Item>(items: readonly Item[]): readonly Item[] {
+export function takeFirstFew<Item>(items: readonly Item[]): readonly Item[] {
   return items.length <= MAX_FOLDED_ITEMS + 1 ? items : items.slice(0, MAX_FOLDED_ITEMS)
 }

@@ -1,7 +1,7 @@
 import { counted } from '../../../apiserver/display/numbers.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { isFailing, type ScanFinding, type ScanReport } from '../../report.ts'
-import { summaryOf } from './summary.ts'
+import { summarize } from './summary.ts'
 
 /** A reason for an exit code other than 0 that is not a listed finding. */
 export interface ScanProblem extends InputError {
@@ -14,7 +14,7 @@ export function isBlocking({ verdict, waiver }: ScanFinding, report: ScanReport)
 }
 
 /** A format that shows these and the blocking findings cannot look green unless the scan passed. */
-export function problemsOf(report: ScanReport): ScanProblem[] {
+export function listProblems(report: ScanReport): ScanProblem[] {
   const { exitCode, faults: errors, notices, objects, unlisted } = report
   if (exitCode === 0) return []
   const failing = notices.filter((notice) => isFailing(notice, report))
@@ -29,12 +29,12 @@ export function problemsOf(report: ScanReport): ScanProblem[] {
   const rest = unlisted > 0 ? ` Not listed: ${counted(unlisted, 'object')}.` : ''
   return [
     ...problems,
-    { status: exitCode === 1 ? 'fail' : 'error', message: summaryOf(report).sentence + rest },
+    { status: exitCode === 1 ? 'fail' : 'error', message: summarize(report).sentence + rest },
   ]
 }
 
 /** The notices that are not among the problems. */
-export function plainNotices(report: ScanReport): InputError[] {
+export function listPlainNotices(report: ScanReport): InputError[] {
   return report.notices
     .filter((notice) => !isFailing(notice, report))
     .map(({ type, message, place }) => ({

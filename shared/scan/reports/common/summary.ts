@@ -35,26 +35,26 @@ const TITLES: Readonly<Record<ScanOutcome, string>> = {
   incomplete: 'Incomplete',
 }
 
-export function statusOf({ waiver, verdict }: ScanFinding): FindingStatus {
+export function getStatus({ waiver, verdict }: ScanFinding): FindingStatus {
   return waiver ? 'waived' : verdict
 }
 
-export function summaryOf(report: ScanReport): ScanSummary {
-  const { findings, causes } = tallyOf(report)
-  const outcome = outcomeOf(report)
+export function summarize(report: ScanReport): ScanSummary {
+  const { findings, causes } = getTally(report)
+  const outcome = getOutcome(report)
   const title = TITLES[outcome]
-  const reason = reasonOf(report, outcome, findings)
+  const reason = getReason(report, outcome, findings)
   const sentence = `${title}: ${reason} (exit code ${report.exitCode}).`
   return { outcome, title, reason, sentence, findings, causes }
 }
 
-function tallyOf({ objects }: ScanReport): Pick<ScanSummary, 'findings' | 'causes'> {
+function getTally({ objects }: ScanReport): Pick<ScanSummary, 'findings' | 'causes'> {
   const findings = { fail: 0, warn: 0, unknown: 0, waived: 0, fixable: 0 }
   const causes = new Map<string, ScanSummary['causes'][number]>()
   for (const object of objects) {
     for (const finding of object.findings) {
       const { policy, fields, waiver, verdict } = finding
-      findings[statusOf(finding)]++
+      findings[getStatus(finding)]++
       if (waiver || verdict === 'unknown') continue
       const cause = causes.get(policy) ?? { policy, findings: 0, fixable: 0 }
       if (cause.findings++ === 0) causes.set(policy, cause)
@@ -66,7 +66,7 @@ function tallyOf({ objects }: ScanReport): Pick<ScanSummary, 'findings' | 'cause
   return { findings, causes: [...causes.values()].sort((a, b) => b.findings - a.findings) }
 }
 
-function outcomeOf({ exitCode, policies }: ScanReport): ScanOutcome {
+function getOutcome({ exitCode, policies }: ScanReport): ScanOutcome {
   if (exitCode !== 0) return exitCode === 1 ? 'failed' : 'incomplete'
   const isJudged = policies.some(
     ({ name, counts }) => name !== API_SERVER && counts.pass + counts.warn + counts.waived > 0,
@@ -75,7 +75,7 @@ function outcomeOf({ exitCode, policies }: ScanReport): ScanOutcome {
 }
 
 /** Everything that counts, in the order in which it decides the exit code. */
-function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTally): string {
+function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTally): string {
   const { counts, unlisted, faults: errors, notices, failsOnWarnings } = report
   const some = (number: number, noun: string, tail = '') =>
     number > 0 && counted(number, noun) + tail
@@ -99,24 +99,24 @@ function reasonOf(report: ScanReport, outcome: ScanOutcome, findings: FindingTal
 }
 
 /** `3 objects in 2 files against 4 policies`. */
-function scopeText({ objects, unlisted, files, policies }: ScanReport): string {
+function formatScope({ objects, unlisted, files, policies }: ScanReport): string {
   const applied = policies.filter(({ name }) => name !== API_SERVER).length
   const scanned = `${counted(objects.length + unlisted, 'object')} in ${counted(files.length, 'file')}`
   return `${scanned} against ${counted(applied, 'policy', 'policies')}`
 }
 
 /** `2 fail, 10 pass`. */
-export function countsText(counts: VerdictCounts): string {
+export function formatCounts(counts: VerdictCounts): string {
   const given = WORST_FIRST.filter((verdict) => counts[verdict] > 0)
   return given.map((verdict) => `${numberText(counts[verdict])} ${verdict}`).join(', ') || 'none'
 }
 
 /** The sentences that go with the verdict. */
-export function figuresOf(report: ScanReport, { findings }: ScanSummary): string[] {
+export function formatFigures(report: ScanReport, { findings }: ScanSummary): string[] {
   const { counts, unlisted } = report
   return [
-    `Scanned ${scopeText(report)}.`,
-    `Verdicts, one per object and policy: ${countsText(counts)}.`,
+    `Scanned ${formatScope(report)}.`,
+    `Verdicts, one per object and policy: ${formatCounts(counts)}.`,
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
     findings.fixable > 0 &&
       `A fix is known for ${counted(findings.fixable, 'finding')}; --fix applies it where that is safe.`,

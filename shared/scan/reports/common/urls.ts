@@ -1,7 +1,7 @@
 import type { ScanPolicy } from '../../report.ts'
 
 /** A policy's link as a strictly valid URI, if it leads to a web page. */
-export function webUrlOf({ url }: ScanPolicy): string | undefined {
+export function getWebUrl({ url }: ScanPolicy): string | undefined {
   if (url === undefined || !/^https?:\/\//i.test(url) || !URL.canParse(url)) return undefined
   const { origin, pathname, search, hash } = new URL(url)
   const strict = (text: string) =>

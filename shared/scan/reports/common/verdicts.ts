@@ -5,8 +5,8 @@ import {
   type VerdictCounts,
   WORST_FIRST,
 } from '../../report.ts'
-import { statusOf } from './summary.ts'
-import { waiverText } from './words.ts'
+import { formatSuppression } from './format.ts'
+import { getStatus } from './summary.ts'
 
 /** What one policy said about one object: the unit of a report's `counts`. */
 export interface PolicyVerdict {
@@ -18,14 +18,14 @@ export interface PolicyVerdict {
   findings: readonly ScanFinding[]
 }
 
-export function verdictsOf({ findings, passed, skipped }: ScannedObject): PolicyVerdict[] {
-  const rank = (finding: ScanFinding) => WORST_FIRST.indexOf(statusOf(finding))
+export function listVerdicts({ findings, passed, skipped }: ScannedObject): PolicyVerdict[] {
+  const rank = (finding: ScanFinding) => WORST_FIRST.indexOf(getStatus(finding))
   const sorted = findings.toSorted((a, b) => rank(a) - rank(b))
   const verdicts = groupsOf(sorted, ({ policy }) => policy).map(
     (own): PolicyVerdict => ({
       policy: own[0].policy,
-      status: statusOf(own[0]),
-      message: [...new Set(own.map(messageOf))].join('; '),
+      status: getStatus(own[0]),
+      message: [...new Set(own.map(getMessage))].join('; '),
       findings: own,
     }),
   )
@@ -35,6 +35,6 @@ export function verdictsOf({ findings, passed, skipped }: ScannedObject): Policy
   return verdicts
 }
 
-function messageOf({ message, waiver }: ScanFinding): string {
-  return waiver ? `${message} (${waiverText(waiver)})` : message
+function getMessage({ message, waiver }: ScanFinding): string {
+  return waiver ? `${message} (${formatSuppression(waiver)})` : message
 }

@@ -1,10 +1,10 @@
 import { printable } from '../../../reports/escape.ts'
 import type { ScanReport } from '../../report.ts'
 import { Excerpts, type SourceExcerpt } from '../common/excerpt.ts'
-import { byPlace } from '../common/groups.ts'
+import { createPolicyTitles, formatCheck, formatDetails, formatSubject } from '../common/format.ts'
+import { groupByPlace } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'
-import { statusOf } from '../common/summary.ts'
-import { checkText, detailsOf, policyTitles, subjectText } from '../common/words.ts'
+import { getStatus } from '../common/summary.ts'
 
 /** The texts of a row. Those at its end may be missing. */
 export const COLUMNS = [
@@ -28,12 +28,12 @@ type Row = { [Column in (typeof COLUMNS)[number]]?: string }
  * A row for each finding, pass and skip. Most texts repeat, so each is written where it first
  * occurs, and from then on as its number.
  */
-export function* packedRows(
+export function* packRows(
   report: ScanReport,
   settings: ReportSettings,
 ): Generator<(string | number)[]> {
   const numbers = new Map<string, number>()
-  for (const row of rowsOf(report, settings)) {
+  for (const row of getRows(report, settings)) {
     const cells: (string | number)[] = []
     for (const column of COLUMNS) {
       const text = row[column]
@@ -46,13 +46,13 @@ export function* packedRows(
   }
 }
 
-function* rowsOf(report: ScanReport, { files }: ReportSettings): Generator<Row> {
+function* getRows(report: ScanReport, { files }: ReportSettings): Generator<Row> {
   const excerpts = new Excerpts(files)
-  const titleOf = policyTitles(report)
+  const titleOf = createPolicyTitles(report)
   for (const scanned of report.objects) {
     const file = printable(scanned.place.file)
     const namespace = printable(scanned.namespace) || '(cluster-scoped)'
-    const object = printable(subjectText(scanned))
+    const object = printable(formatSubject(scanned))
     const row = (status: string, policy: string, message: string, place = scanned.place): Row => ({
       status,
       policy: printable(titleOf(policy)),
@@ -62,14 +62,14 @@ function* rowsOf(report: ScanReport, { files }: ReportSettings): Generator<Row> 
       at: `:${place.line}:${place.column}`,
       message: printable(message),
     })
-    for (const findings of byPlace(scanned.findings)) {
+    for (const findings of groupByPlace(scanned.findings)) {
       const excerpt = excerptCells(excerpts.of(scanned, findings))
       for (const finding of findings) {
-        const details = detailsOf(finding)
+        const details = formatDetails(finding)
           .map((line) => printable(line))
           .join('\n')
-        const cells = row(statusOf(finding), finding.policy, finding.message, finding.place)
-        yield Object.assign(cells, { details, check: printable(checkText(finding)) }, excerpt)
+        const cells = row(getStatus(finding), finding.policy, finding.message, finding.place)
+        yield Object.assign(cells, { details, check: printable(formatCheck(finding)) }, excerpt)
       }
     }
     for (const policy of scanned.passed) yield row('pass', policy, '')

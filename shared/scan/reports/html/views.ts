@@ -1,14 +1,19 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
-import { html, listOf, type Markup } from '../../../apiserver/display/page/html.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { printable } from '../../../reports/escape.ts'
+import { html, type Markup, renderList } from '../../../reports/html/template.ts'
 import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
-import { findingsOf } from '../common/groups.ts'
-import { plainNotices, problemsOf } from '../common/problems.ts'
-import { countsText, figuresOf, type ScanOutcome, type ScanSummary } from '../common/summary.ts'
-import { webUrlOf } from '../common/urls.ts'
-import { findingLine, placeText, policyTitles } from '../common/words.ts'
+import { createPolicyTitles, formatFindingLine, formatPlace } from '../common/format.ts'
+import { listFindings } from '../common/groups.ts'
+import { listPlainNotices, listProblems } from '../common/problems.ts'
+import {
+  formatCounts,
+  formatFigures,
+  type ScanOutcome,
+  type ScanSummary,
+} from '../common/summary.ts'
+import { getWebUrl } from '../common/urls.ts'
 
 /** The theme's classes, with the gravest verdict first. */
 const TONES: Readonly<Record<keyof VerdictCounts, string>> = {
@@ -42,26 +47,26 @@ export const TEMPLATES = html`<template id="group"><details class="card"><summar
   </article></template>`
 
 /** The part of the page that needs no script, which some CI systems block. */
-export function mainView(report: ScanReport, summary: ScanSummary): Markup {
-  const titleOf = policyTitles(report)
+export function renderMain(report: ScanReport, summary: ScanSummary): Markup {
+  const titleOf = createPolicyTitles(report)
   const policies = report.policies.filter(({ name }) => name !== API_SERVER)
-  const found = findingsOf(report)
-  const plain = listOf('lines', found, (each) => printable(findingLine(each, titleOf)))
+  const found = listFindings(report)
+  const plain = renderList('lines', found, (each) => printable(formatFindingLine(each, titleOf)))
   return html`<main class="report">
     <section class="verdict ${OUTCOME_TONES[summary.outcome]}">
       <header><h2>${summary.title}</h2><p>${summary.reason} (exit code ${report.exitCode})</p></header>
-      <p class="muted">${figuresOf(report, summary).join(' ')}</p>
+      <p class="muted">${formatFigures(report, summary).join(' ')}</p>
     </section>
-    ${remarksView('Errors', 'failed', problemsOf(report))}
-    ${remarksView('Notices', 'skipped', plainNotices(report))}
-    ${card('Policies', 'skipped', policies.length, listOf('lines', policies, policyView))}
-    <div id="plain">${card('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain)}</div>
-    ${filtersView(found.length > 0 ? ['fail', 'unknown', 'warn'] : ['waived', 'pass'])}
+    ${renderDiagnostics('Errors', 'failed', listProblems(report))}
+    ${renderDiagnostics('Notices', 'skipped', listPlainNotices(report))}
+    ${renderCard('Policies', 'skipped', policies.length, renderList('lines', policies, renderPolicy))}
+    <div id="plain">${renderCard('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain)}</div>
+    ${renderFilters(found.length > 0 ? ['fail', 'unknown', 'warn'] : ['waived', 'pass'])}
     <div id="groups"></div>
   </main>`
 }
 
-function card(title: string, tone: string, count: number, list: Markup | undefined) {
+function renderCard(title: string, tone: string, count: number, list: Markup | undefined) {
   return (
     list &&
     html`<details class="card" ${tone === 'failed' && 'open'}>
@@ -70,27 +75,32 @@ function card(title: string, tone: string, count: number, list: Markup | undefin
   )
 }
 
-function remarksView(title: string, tone: string, remarks: readonly InputError[]) {
-  const groups = groupsOf(remarks, ({ message }) => message)
-  return card(title, tone, remarks.length, listOf('lines', groups, remarkView))
+function renderDiagnostics(title: string, tone: string, diagnostics: readonly InputError[]) {
+  const groups = groupsOf(diagnostics, ({ message }) => message)
+  return renderCard(title, tone, diagnostics.length, renderList('lines', groups, renderDiagnostic))
 }
 
-function remarkView(same: NonEmpty<InputError>): Markup {
-  const places = same.flatMap(({ place }) => (place ? printable(placeText(place)) : []))
+function renderDiagnostic(same: NonEmpty<InputError>): Markup {
+  const places = same.flatMap(({ place }) => (place ? printable(formatPlace(place)) : []))
   return html`<p>${printable(same[0].message)}</p><code class="muted">${places.join(', ')}</code>`
 }
 
-function policyView(policy: ScanReport['policies'][number]): Markup {
+function renderPolicy(policy: ScanReport['policies'][number]): Markup {
   const { name, control, severity, description, place, counts } = policy
-  const url = webUrlOf(policy)
+  const url = getWebUrl(policy)
   const title = html`<b>${printable(name)}</b>`
-  const facts = [control, severity, place && placeText(place), `verdicts: ${countsText(counts)}`]
+  const facts = [
+    control,
+    severity,
+    place && formatPlace(place),
+    `verdicts: ${formatCounts(counts)}`,
+  ]
   return html`<p>${url ? html`<a href="${url}" rel="noreferrer">${title}</a>` : title}</p>
     ${description && html`<p>${printable(description)}</p>`}
     <p class="muted">${printable(facts.filter(Boolean).join(' · '))}</p>`
 }
 
-function filtersView(checked: readonly string[]): Markup {
+function renderFilters(checked: readonly string[]): Markup {
   const radios = ['policy', 'file', 'namespace'].map(
     (by, index) =>
       html`<label><input type="radio" name="by" value="${by}" ${index === 0 && 'checked'}>By ${by}</label>`,

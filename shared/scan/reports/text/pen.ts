@@ -1,7 +1,7 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputPlace } from '../../../apiserver/source.ts'
 import { printable } from '../../../reports/escape.ts'
-import { firstFew } from '../common/groups.ts'
+import { takeFirstFew } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'
 
 /** The SGR codes that turn each style on and off. */
@@ -75,7 +75,7 @@ export class Pen {
 
   /** The lines of the first few items and a count of the rest; of all items if verbose. */
   folded<Item>(items: readonly Item[], lineOf: (item: Item) => string, more = 'more'): string[] {
-    const lines = (this.isVerbose ? items : firstFew(items)).map(lineOf)
+    const lines = (this.isVerbose ? items : takeFirstFew(items)).map(lineOf)
     const rest = items.length - lines.length
     if (rest > 0)
       lines.push(INDENT + this.paint('dim', `… and ${numberText(rest)} ${more} (-v lists them)`))

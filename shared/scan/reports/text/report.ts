@@ -1,22 +1,22 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
-import { chunked } from '../../../reports/chunks.ts'
+import { toChunks } from '../../../reports/chunks.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { ScanReport } from '../../report.ts'
 import { Excerpts } from '../common/excerpt.ts'
-import { findingsOf } from '../common/groups.ts'
-import { problemsOf } from '../common/problems.ts'
-import type { ReportSettings } from '../common/settings.ts'
-import { figuresOf, type ScanOutcome, summaryOf } from '../common/summary.ts'
 import {
-  describeFailingField,
-  findingLine,
+  createPolicyTitles,
+  formatFindingLine,
+  formatInputError,
   type PolicyTitles,
-  policyTitles,
-} from '../common/words.ts'
-import { fileSections } from './files.ts'
+} from '../common/format.ts'
+import { listFindings } from '../common/groups.ts'
+import { listProblems } from '../common/problems.ts'
+import type { ReportSettings } from '../common/settings.ts'
+import { formatFigures, type ScanOutcome, summarize } from '../common/summary.ts'
+import { renderErrors, renderNotices, renderUnknown } from './diagnostics.ts'
+import { renderFileSections } from './files.ts'
 import { FindingWriter } from './finding.ts'
 import { MARGIN, Pen, type PenStyle } from './pen.ts'
-import { errorSection, noticeSection, unknownSection } from './remarks.ts'
 
 const OUTCOME_STYLES: Readonly<Record<ScanOutcome, PenStyle>> = {
   passed: 'pass',
@@ -26,39 +26,49 @@ const OUTCOME_STYLES: Readonly<Record<ScanOutcome, PenStyle>> = {
 }
 
 /** The report for a terminal, which is read from its end: what matters most comes last. */
-export function textReport(report: ScanReport, settings: ReportSettings): Iterable<string> {
-  return chunked(settings.detail === 'quiet' ? quietLines(report) : fullLines(report, settings))
+export function renderText(report: ScanReport, settings: ReportSettings): Iterable<string> {
+  return toChunks(settings.detail === 'quiet' ? renderQuiet(report) : renderFull(report, settings))
 }
 
-function* fullLines(report: ScanReport, settings: ReportSettings): Generator<string> {
-  const pen = new Pen(settings)
-  const titleOf = policyTitles(report)
-  const writer = new FindingWriter(pen, titleOf)
-  yield* fileSections(report, { pen, titleOf, writer, excerpts: new Excerpts(settings.files) })
-  yield* noticeSection(report, pen)
-  yield* unknownSection(report, pen, titleOf)
-  yield* errorSection(report, pen)
-  yield* summaryLines(report, pen, titleOf)
+function* renderFull(report: ScanReport, settings: ReportSettings): Generator<string> {
+  const printer = new Pen(settings)
+  const titleOf = createPolicyTitles(report)
+  const writer = new FindingWriter(printer, titleOf)
+  yield* renderFileSections(report, {
+    printer,
+    titleOf,
+    writer,
+    excerpts: new Excerpts(settings.files),
+  })
+  yield* renderNotices(report, printer)
+  yield* renderUnknown(report, printer, titleOf)
+  yield* renderErrors(report, printer)
+  yield* renderSummary(report, printer, titleOf)
 }
 
-function* summaryLines(report: ScanReport, pen: Pen, titleOf: PolicyTitles): Generator<string> {
-  const summary = summaryOf(report)
+function* renderSummary(
+  report: ScanReport,
+  printer: Pen,
+  titleOf: PolicyTitles,
+): Generator<string> {
+  const summary = summarize(report)
   if (summary.causes.some(({ findings }) => findings > 1)) {
-    yield `${pen.paint('bold', '== Most common causes')}\n`
-    yield* pen.folded(summary.causes, ({ policy, findings, fixable }) => {
-      const fixes = fixable > 0 ? `, ${pen.paint('pass', `${numberText(fixable)} fixable`)}` : ''
+    yield `${printer.paint('bold', '== Most common causes')}\n`
+    yield* printer.folded(summary.causes, ({ policy, findings, fixable }) => {
+      const fixes =
+        fixable > 0 ? `, ${printer.paint('pass', `${numberText(fixable)} fixable`)}` : ''
       return `${numberText(findings).padStart(MARGIN)} ${printable(titleOf(policy))}${fixes}`
     })
     yield ''
   }
-  yield* figuresOf(report, summary)
-  yield pen.paint('bold', pen.paint(OUTCOME_STYLES[summary.outcome], summary.sentence))
+  yield* formatFigures(report, summary)
+  yield printer.paint('bold', printer.paint(OUTCOME_STYLES[summary.outcome], summary.sentence))
 }
 
-function* quietLines(report: ScanReport): Generator<string> {
-  const titleOf = policyTitles(report)
-  for (const found of findingsOf(report)) yield printable(findingLine(found, titleOf))
-  for (const { place, status, message } of problemsOf(report)) {
-    yield printable(describeFailingField({ place, message: `${status}: ${message}` }))
+function* renderQuiet(report: ScanReport): Generator<string> {
+  const titleOf = createPolicyTitles(report)
+  for (const found of listFindings(report)) yield printable(formatFindingLine(found, titleOf))
+  for (const { place, status, message } of listProblems(report)) {
+    yield printable(formatInputError({ place, message: `${status}: ${message}` }))
   }
 }

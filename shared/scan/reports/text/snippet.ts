@@ -5,18 +5,19 @@ const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\uff01-\uff60\u{20000}-\u{3ffff}\p{Emoji_Presentation}]/gu
 
 /** An excerpt with line numbers, and carets under its region. */
-export function snippet(pen: Pen, excerpt: SourceExcerpt, style: PenStyle): string {
+export function renderSnippet(printer: Pen, excerpt: SourceExcerpt, style: PenStyle): string {
   const { parents, line, before, marked, after } = excerpt
   const gutter = (label: number | '') => `${String(label).padStart(MARGIN)} | `
   let text = ''
-  for (const parent of parents) text += `${pen.paint('dim', gutter(parent.line) + parent.text)}\n`
-  text += `${pen.paint('dim', gutter(line))}${before}${marked}${after}\n`
-  const carets = pen.paint(style, '^'.repeat(cellsOf(marked)))
-  return `${text}${pen.paint('dim', gutter(''))}${' '.repeat(before.length)}${carets}`
+  for (const parent of parents)
+    text += `${printer.paint('dim', gutter(parent.line) + parent.text)}\n`
+  text += `${printer.paint('dim', gutter(line))}${before}${marked}${after}\n`
+  const carets = printer.paint(style, '^'.repeat(measureWidth(marked)))
+  return `${text}${printer.paint('dim', gutter(''))}${' '.repeat(before.length)}${carets}`
 }
 
 /** The width in a terminal. */
-function cellsOf(text: string): number {
+function measureWidth(text: string): number {
   if (/^[ -~]*$/.test(text)) return text.length
   return [...text.replaceAll(/[\p{Mn}\p{Cf}]/gu, '').replaceAll(WIDE, '  ')].length || 1
 }

@@ -17,8 +17,8 @@ export function folderWith(files: Files) {
     const { code, out, err } = await scan(`${line} -o json`, io)
     if (out === '') throw new Error(err)
     const { files, faults: errors, notices }: ScanReport = JSON.parse(out)
-    const told = notices.filter(({ type }) => type === 'info').map(({ message }) => message)
-    return { code, err, files, told, faults: errors.map(({ message }) => message) }
+    const reported = notices.filter(({ type }) => type === 'info').map(({ message }) => message)
+    return { code, err, files, reported, faults: errors.map(({ message }) => message) }
   }
   return { ...folder, scan, report }
 }

@@ -26,9 +26,9 @@ describe('inputs', () => {
   test.each([
     ['-f @pod -f @hooks', true],
     ['-f @hooks -f @pod', false],
-  ])('%s is told that its webhooks come too late: %s', async (line, isTold) => {
+  ])('%s is told that its webhooks come too late: %s', async (line, isReported) => {
     const { said } = await scratch({ pod: [POD], hooks: HOOKS }).simulate(line)
-    expect(said.includes('do not judge the objects before them')).toBe(isTold)
+    expect(said.includes('do not judge the objects before them')).toBe(isReported)
   })
 
   test.each([
@@ -36,12 +36,12 @@ describe('inputs', () => {
     ['-f @pod -f @app', false],
     ['-f @pod --with @app', false],
     ['-f @pod @dump @hooks', false],
-  ])('%s is told that a manifest was not submitted: %s', async (line, isTold) => {
+  ])('%s is told that a manifest was not submitted: %s', async (line, isReported) => {
     const app = manifest('v1', 'ConfigMap', 'a')
     const dump = [{ ...app, metadata: { name: 'a', uid: '1' } }, manifest('v1', 'Namespace', 'b')]
     const { said } = await scratch({ pod: [POD], app: [app], dump, hooks: HOOKS }).simulate(line)
-    expect(/cluster: ConfigMap a \(app\).* Not submitted: 1 object/.test(said)).toBe(isTold)
-    expect(said.includes('Not submitted')).toBe(isTold)
+    expect(/cluster: ConfigMap a \(app\).* Not submitted: 1 object/.test(said)).toBe(isReported)
+    expect(said.includes('Not submitted')).toBe(isReported)
   })
 
   test('a folder is read to its depth, without what is submitted or is no manifest', async () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { objectDiff } from '#shared/apiserver/display/diff.ts'
+import { diffObjects } from '#shared/apiserver/display/diff.ts'
 import { JsonDouble, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { parseYaml } from '#shared/yaml.ts'
 
@@ -31,7 +31,7 @@ test.each<[string, JsonObject | null, JsonObject | null, string[]]>([
     ['+a:', '+  __proto__: 1'],
   ],
 ])('%s', (_, before, after, expected) => {
-  expect(objectDiff(before, after).map(({ sign, text }) => sign + text)).toEqual(expected)
+  expect(diffObjects(before, after).map(({ sign, text }) => sign + text)).toEqual(expected)
 })
 
 test('each side of a diff reads back as its object', () => {
@@ -46,7 +46,7 @@ test('each side of a diff reads back as its object', () => {
   }))
   const property = fc.property(map, map, (old, now) => {
     const sides: [JsonObject, JsonObject] = [{ items: [old] }, { items: [now] }]
-    const lines = objectDiff(...sides)
+    const lines = diffObjects(...sides)
     const without = (other: string) =>
       lines.flatMap(({ sign, text }) => (sign === other ? [] : text))
     expect(['+', '-'].flatMap((other) => parseYaml(without(other).join('\n')))).toEqual(sides)
@@ -56,5 +56,5 @@ test('each side of a diff reads back as its object', () => {
 
 test('a long list that was reversed needs no search', () => {
   const items = Array.from({ length: 5000 }, (_, index) => index)
-  expect(objectDiff({ items }, { items: items.toReversed() })).toHaveLength(10_000)
+  expect(diffObjects({ items }, { items: items.toReversed() })).toHaveLength(10_000)
 })

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { MAX_DIFF_EDITS, unifiedDiff } from '#shared/scan/fix/diff.ts'
+import { formatUnifiedDiff, MAX_DIFF_EDITS } from '#shared/scan/fix/diff.ts'
 
 const MANY = ['a\nb\nc\n---\n'.repeat(600), 'a\nb\nnew\nc\n---\n'.repeat(600)] as const
 const TOO_MANY = [
@@ -13,25 +13,25 @@ const TOO_MANY = [
 ] as const
 
 test('equal texts have no diff', () => {
-  expect(unifiedDiff('app.yaml', 'a\n', 'a\n')).toBe('')
+  expect(formatUnifiedDiff('app.yaml', 'a\n', 'a\n')).toBe('')
 })
 
 test('a change has three lines of context', () => {
-  expect(unifiedDiff('./app.yaml', '1\n2\n3\n4\n5\n', '1\n2\n3\n4\nx\n')).toBe(
+  expect(formatUnifiedDiff('./app.yaml', '1\n2\n3\n4\n5\n', '1\n2\n3\n4\nx\n')).toBe(
     '--- a/app.yaml\n+++ b/app.yaml\n@@ -2,4 +2,4 @@\n 2\n 3\n 4\n-5\n+x\n',
   )
 })
 
 test('many changes in a repetitive file show as no more than they are', () => {
   expect(
-    unifiedDiff('app.yaml', ...MANY)
+    formatUnifiedDiff('app.yaml', ...MANY)
       .match(/^[+-].*/gm)
       ?.slice(2),
   ).toEqual(Array(600).fill('+new'))
 })
 
 test('past the limit on edits, one hunk replaces the whole file', () => {
-  const diff = unifiedDiff('app.yaml', ...TOO_MANY)
+  const diff = formatUnifiedDiff('app.yaml', ...TOO_MANY)
   expect(diff.match(/^@@.*/gm)).toEqual([
     `@@ -1,${MAX_DIFF_EDITS + 1} +1,${2 * MAX_DIFF_EDITS + 1} @@`,
   ])
@@ -39,7 +39,9 @@ test('past the limit on edits, one hunk replaces the whole file', () => {
 })
 
 test('a tab ends a name with spaces, as patch needs it', () => {
-  expect(unifiedDiff('my app', 'a\n', 'b\n')).toMatch(/^--- a\/my app\t\n\+\+\+ b\/my app\t\n@@/)
+  expect(formatUnifiedDiff('my app', 'a\n', 'b\n')).toMatch(
+    /^--- a\/my app\t\n\+\+\+ b\/my app\t\n@@/,
+  )
 })
 
 test('git applies the diffs, whatever the names and line ends', () => {
@@ -55,7 +57,9 @@ test('git applies the diffs, whatever the names and line ends', () => {
     ([before, after], index) => ({ name: `${names[index % names.length]}${index}`, before, after }),
   )
   for (const { name, before } of files) writeFileSync(join(folder, name), before)
-  const input = files.map(({ name, before, after }) => unifiedDiff(name, before, after)).join('')
+  const input = files
+    .map(({ name, before, after }) => formatUnifiedDiff(name, before, after))
+    .join('')
   execFileSync('git', ['-c', 'core.autocrlf=false', 'apply', '--whitespace=nowarn'], {
     cwd: folder,
     input,

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import { imageJudge } from '#shared/scan/images/judge.ts'
+import { createImageJudge } from '#shared/scan/images/judge.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
-import { fieldText } from '#shared/scan/names.ts'
+import { formatField } from '#shared/scan/names.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
 import { manifest } from '#test/shared/apiserver/input/manifests.ts'
 import { POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
@@ -322,7 +322,7 @@ describe.each(Object.entries(TABLES))('image policies offline: %s', (_, rows) =>
         [
           verdict,
           check,
-          ...fields.map(({ path }) => fieldText(path)),
+          ...fields.map(({ path }) => formatField(path)),
           ...(via ? ['via', via] : []),
         ].join(' '),
       )
@@ -352,7 +352,7 @@ describe('tags that the cluster leaves as written', () => {
     async (row) => {
       const { cluster, rule, verdict } = row
       const images: ScanPorts['images'] = (documents) =>
-        imageJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+        createImageJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
       const { objects } = await scanned(
         yamlOf(DEPLOYMENT),
         [pinning, demanding(rule)],

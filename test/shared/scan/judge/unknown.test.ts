@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { ScanInput } from '#shared/scan/input.ts'
-import { object, pod, told } from '../objects.ts'
+import { object, pod, reported } from '../objects.ts'
 import { about, binding, policy, scanned, yamlOf } from '../scanned.ts'
 
 const labels = { env: 'prod' }
@@ -295,7 +295,7 @@ describe('what needs no guess is decided', () => {
     ['a mutation that always runs', labelling({}), ['fail p validations[0]']],
   ])('%s', async (_, policies, expected) => {
     const report = await scanned(yamlOf(pod()), policies)
-    expect([report.faults, told(report)]).toEqual([[], expected])
+    expect([report.faults, reported(report)]).toEqual([[], expected])
   })
 
   test('a complete cluster has no default class unless one is given', async () => {
@@ -304,6 +304,6 @@ describe('what needs no guess is decided', () => {
       [policy('p', 'has(object.spec.storageClassName)'), binding('p')],
       { isComplete: true },
     )
-    expect(told(report)).toEqual(['fail p validations[0]'])
+    expect(reported(report)).toEqual(['fail p validations[0]'])
   })
 })

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { fieldText } from '#shared/scan/names.ts'
-import { deployment, object, pod, told } from '../objects.ts'
+import { formatField } from '#shared/scan/names.ts'
+import { deployment, object, pod, reported } from '../objects.ts'
 import { about, binding, policy, scanned, yamlOf } from '../scanned.ts'
 import { SERVER_MADE } from './rows.ts'
 
@@ -66,7 +66,7 @@ describe('verdicts', () => {
       policy('p', ['false', 'true', '1 > 2']),
       policy('q', 'false'),
     ])
-    expect(told(report)).toEqual([
+    expect(reported(report)).toEqual([
       'fail p validations[0]',
       'fail p validations[2]',
       'fail q validations[0]',
@@ -200,8 +200,8 @@ describe('workloads', () => {
     ['spec.jobTemplate.spec.template.spec.hostPID', yamlOf(cronJob)],
   ])('a policy on Pods finds %s', async (path, text) => {
     const report = await scanned(text, [onPods])
-    expect(told(report)).toEqual(['fail p validations[0] via Pod'])
-    expect(report.objects[0]?.findings[0]?.fields.map((each) => fieldText(each.path))).toEqual([
+    expect(reported(report)).toEqual(['fail p validations[0] via Pod'])
+    expect(report.objects[0]?.findings[0]?.fields.map((each) => formatField(each.path))).toEqual([
       path,
     ])
   })
@@ -246,7 +246,7 @@ describe('workloads', () => {
       ['warn API server warning', 'fail API server PodSecurity via Pod'],
     ],
   ])('%s', async (_, policies, expected) => {
-    expect(told(await scanned(shared, policies))).toEqual(expected)
+    expect(reported(await scanned(shared, policies))).toEqual(expected)
   })
 
   test('have the namespace of their Pods, whatever the template says', async () => {
@@ -277,11 +277,11 @@ describe('workloads', () => {
       policy('p', 'has(object.metadata.annotations)'),
       binding('p', { validationActions: ['Warn'] }),
     ]
-    expect(told(await scanned(yamlOf(deployment()), rules))).toEqual(['warn p validations[0]'])
+    expect(reported(await scanned(yamlOf(deployment()), rules))).toEqual(['warn p validations[0]'])
   })
 
   test('are judged alone on request', async () => {
-    expect(told(await scanned(shared, [onPods], { hasControllers: false }))).toEqual([])
+    expect(reported(await scanned(shared, [onPods], { hasControllers: false }))).toEqual([])
   })
 })
 

@@ -14,10 +14,10 @@ import {
   PRIVILEGED,
   pod,
   rendered,
+  SUPPRESSION,
   sample,
   tainted,
   UNUSED,
-  WAIVER,
 } from './samples.ts'
 
 const TAINT =
@@ -41,7 +41,7 @@ const RED: Record<ReportFormat, RegExp> = {
 test.each([
   ['a pass', false, pod('a'), [NO_PRIVILEGE, UNUSED], {}],
   ['a warning', false, pod('a'), NO_LATEST, {}],
-  ['a waived failure', false, WAIVER + pod('a', PRIVILEGED), [NO_PRIVILEGE], {}],
+  ['a waived failure', false, SUPPRESSION + pod('a', PRIVILEGED), [NO_PRIVILEGE], {}],
   ['a failure', true, pod('a', PRIVILEGED), [NO_PRIVILEGE], {}],
   ['an unknown', true, pod('a'), [BY_USER], {}],
   ['no objects', true, '', [NO_PRIVILEGE], {}],

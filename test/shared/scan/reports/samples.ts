@@ -47,7 +47,7 @@ export const NO_LATEST = [
 ]
 export const BY_USER = check('by-user', "request.userInfo.username == 'ci'", 'only CI may deploy')
 export const UNUSED = check('unused', 'false', 'no Services', 'services')
-export const WAIVER = '# countersign-ignore no-privilege until=2026-06-30 needs the GPU\n'
+export const SUPPRESSION = '# countersign-ignore no-privilege until=2026-06-30 needs the GPU\n'
 export const BROKEN = 'password: [hunter2\n'
 
 export async function sample(
@@ -64,7 +64,7 @@ export async function sample(
 export function mixed(): Promise<Sample> {
   const texts = {
     'shop/web.yaml': `${pod('web', PRIVILEGED)}---\n${pod('cart')}`,
-    'lab/gpu.yaml': WAIVER + pod('gpu', PRIVILEGED, 'lab'),
+    'lab/gpu.yaml': SUPPRESSION + pod('gpu', PRIVILEGED, 'lab'),
     'broken.yaml': BROKEN,
   }
   return sample(texts, [NO_PRIVILEGE, ...NO_LATEST, BY_USER, UNUSED])

@@ -7,8 +7,8 @@ import {
   pod,
   rendered,
   type Sample,
+  SUPPRESSION,
   sample,
-  WAIVER,
 } from './samples.ts'
 
 const WEB = pod('web', PRIVILEGED)
@@ -41,10 +41,10 @@ const lenient = (level: string) => ['no-privilege:non-blocking', level, undefine
 
 test.each([
   ['a failure', WEB, 'Deny', false, [BLOCKING]],
-  ['a waived one', WAIVER + WEB, 'Deny', false, [lenient('note')]],
+  ['a waived one', SUPPRESSION + WEB, 'Deny', false, [lenient('note')]],
   [
     'both',
-    `${WEB}---\n${WAIVER}${pod('gpu', PRIVILEGED)}`,
+    `${WEB}---\n${SUPPRESSION}${pod('gpu', PRIVILEGED)}`,
     'Deny',
     false,
     [BLOCKING, lenient('note')],

@@ -10,9 +10,9 @@ import {
   PRIVILEGED,
   pod,
   rendered,
+  SUPPRESSION,
   sample,
   UNUSED,
-  WAIVER,
 } from './samples.ts'
 
 const everything = await mixed()
@@ -58,7 +58,7 @@ test.each([
   ['Passed: no failures, 1 warning (exit code 0).', pod('a'), NO_LATEST, {}],
   [
     'Passed: no failure that counts, 1 waived finding (exit code 0).',
-    WAIVER + pod('a', PRIVILEGED),
+    SUPPRESSION + pod('a', PRIVILEGED),
     [NO_PRIVILEGE],
     {},
   ],

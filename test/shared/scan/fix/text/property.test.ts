@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Document, isNode, parse, parseDocument, visit } from 'yaml'
-import { type FieldEdit, overlapWith } from '#shared/scan/fix/edit.ts'
+import { createOverlapTest, type FieldEdit } from '#shared/scan/fix/edit.ts'
 import type { FieldSteps } from '#shared/scan/report.ts'
 import { edited } from './edited.ts'
 
@@ -97,7 +97,7 @@ test('any edits in any style give the intended object, and keep comments and lin
     fc.pre(parseDocument(before).errors.length === 0)
     const edits: FieldEdit[] = []
     for (const edit of possibleEdits(object.spec, ['spec'], value)) {
-      if (how.dice.next().value < 2 && !overlapWith(edits)(edit)) edits.push(edit)
+      if (how.dice.next().value < 2 && !createOverlapTest(edits)(edit)) edits.push(edit)
     }
     const { text, refused } = edited(before, edits)
     const context = `${before}\n${JSON.stringify(edits)}\n${text}`

@@ -1,0 +1,90 @@
+import { nameOf, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import { lastApplied } from '#shared/apiserver/merge/last-applied.ts'
+import type { InputObject } from '#shared/apiserver/source.ts'
+import type { TraceStep } from '#shared/apiserver/trace.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { findHooks } from './hooks.ts'
+import { Mask, mapSecretValues } from './mask.ts'
+import { collectPublicTexts } from './public.ts'
+
+/** Anything shorter is a placeholder, and may be an ordinary word. */
+const MIN_TOKEN_CHARS = 16
+
+/**
+ * Knows what must not be shown. A Secret's values are searched for only in requests that could
+ * have read it: a password `postgres` should not blank out every image of that name.
+ */
+export class SecretMasker {
+  #tokens: string[] = []
+  #secrets: JsonObject[] = []
+  #names: string[] = []
+  readonly #lookedUp = new Set<JsonObject>()
+
+  learn(objects: readonly InputObject[]): void {
+    const tokens = findHooks(objects).flatMap(({ own }) => own?.token ?? [])
+    this.#tokens = tokens.filter(({ length }) => length >= MIN_TOKEN_CHARS)
+    this.#names = objects.flatMap(({ object }) => [
+      nameOf(object),
+      stringAt(object, 'metadata', 'namespace'),
+    ])
+    this.#secrets = objects.map(({ object }) => object).filter(({ kind }) => kind === 'Secret')
+  }
+
+  /** Notes an object that an image policy has read. */
+  lookedUp(object: JsonObject): void {
+    if (object.kind === 'Secret') this.#lookedUp.add(object)
+  }
+
+  /** The Secrets that may be the parameter of this step. */
+  paramsOf({ param }: TraceStep): JsonObject[] {
+    return param ? this.#secrets.filter((secret) => param.endsWith(`/${nameOf(secret)}`)) : []
+  }
+
+  /** For messages about the input as a whole. */
+  maskOfAll(): Mask {
+    const values = [...this.#tokens, ...this.#secrets.flatMap((each) => valuesIn(each))]
+    return new Mask(values, { names: this.#names })
+  }
+
+  maskFor(simulation: Simulation): Mask {
+    const { group, resource } = simulation.request.resource
+    const isSecret = group === '' && resource === 'secrets'
+    const read = [
+      ...this.#lookedUp,
+      ...simulation.result.steps.flatMap((step) => this.paramsOf(step)),
+    ]
+    const own = isSecret ? this.#valuesOfRequest(simulation) : []
+    const values = [...read.flatMap((each) => valuesIn(each)), ...own]
+    const known = values.length > 0 ? collectPublicTexts(simulation, isSecret) : { names: [] }
+    return new Mask([...this.#tokens, ...values], known, isSecret)
+  }
+
+  #valuesOfRequest({ request, result }: Simulation): string[] {
+    const { operation, name, object, stored, patch } = request
+    const collection = operation === 'DELETE' && !name ? this.#secrets : []
+    const objects = [object, stored, patch?.body, result.object, result.oldObject, ...collection]
+    const changes = result.steps.flatMap((step) => step.changes ?? [])
+    return [
+      ...objects
+        .filter(isJsonObject)
+        .flatMap((each) => [...valuesIn(each), ...valuesIn(lastApplied(each))]),
+      ...objectsAt(patch?.body).flatMap((each) => valuesIn(each.value, stringAt(each, 'path'))),
+      ...changes.flatMap(({ path, after }) => valuesIn(after, path)),
+    ]
+  }
+}
+
+/** Each value of a Secret, or of its part at `path`, both plain and in base64. */
+function valuesIn(value: JsonValue = null, path = ''): string[] {
+  const found: string[] = []
+  mapSecretValues(value, path, (text, at) => {
+    const isEncoded = /^\/?data\b/.test(at)
+    found.push(
+      text,
+      isEncoded ? Buffer.from(text, 'base64').toString() : Buffer.from(text).toString('base64'),
+    )
+    return text
+  })
+  return found
+}

@@ -1,0 +1,172 @@
+import type { ChainContext } from '../../apiserver/context.ts'
+import type { ExpressionInput } from '../../apiserver/expressions/activation.ts'
+import { authorizerHost } from '../../apiserver/expressions/authorizer.ts'
+import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts'
+import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
+import type { JsonObject } from '../../json.ts'
+import { Branches } from '../branches.ts'
+import type { FailingField } from '../report.ts'
+import { rankDemands } from './demands.ts'
+import { FieldEvaluator, type FieldEvaluatorSetup } from './evaluator.ts'
+import { explain } from './explain.ts'
+import { isHarmless, withFix } from './fixes.ts'
+import { computeFootprint, type Footprint } from './footprint.ts'
+import { lacksKey } from './predicates.ts'
+import { PolicyTerms, READS, type Term } from './terms.ts'
+
+/** Fields named by one finding. Enough for every container of a large Pod; nobody reads more. */
+export const MAX_FAILING_FIELDS = 50
+
+/** Explanations remembered per validation. Most manifests fail alike. */
+const MAX_CACHED_ATTRIBUTIONS = 256
+
+/** Characters of an object that may identify a remembered explanation: ten long image references. */
+const MAX_FOOTPRINT_TEXT = 2048
+
+/** Values of an object that may identify a remembered explanation: a dozen for each of ten containers. */
+const MAX_FOOTPRINT_MARKS = 128
+
+interface FailedValidation {
+  programs: PolicyPrograms
+  /** Of the validation that is false or an error. */
+  index: number
+  input: ExpressionInput
+  /** Answers `authorizer`. Without it, the explanation ends at the first authorization check. */
+  context?: ChainContext
+}
+
+/** What is worked out once for a validation, when it first fails. */
+interface AttributionPlan {
+  setup: FieldEvaluatorSetup
+  term: Term
+  footprint: Footprint | undefined
+  answers: Answers
+  remembered: number
+}
+
+/** Explanations by kind, by parameter object, and then by what the validation reads of the object. */
+class Answers extends Branches<unknown, Answers> {
+  fields: readonly FailingField[] | undefined
+}
+
+const setups = new WeakMap<PolicyPrograms, FieldEvaluatorSetup & { terms: PolicyTerms }>()
+const plans = new WeakMap<AdmissionExpression, AttributionPlan>()
+
+/**
+ * The fields of the request's object that make a validation fail, most relevant first. If all of
+ * them have a fix, the validation holds once those are applied.
+ */
+export function findFailingFields(failed: FailedValidation): FailingField[] {
+  const { programs, index, input } = failed
+  const { object } = input.request
+  const validation = programs.validations[index]
+  try {
+    const plan = validation && (plans.get(validation) ?? createPlan(programs, validation))
+    return plan && object ? rememberedFields(plan, failed, object).slice() : []
+  } catch (thrown) {
+    // Variables can nest deeper than the stack. The finding stands without its fields.
+    if (thrown instanceof RangeError) return []
+    throw thrown
+  }
+}
+
+function getSetup(programs: PolicyPrograms) {
+  const known = setups.get(programs)
+  if (known !== undefined) return known
+  const variables = [...programs.variables].map(([name, { program }]) => ({ name, program }))
+  const setup = {
+    minor: programs.minor,
+    variables,
+    explain,
+    terms: new PolicyTerms(programs.variables),
+  }
+  setups.set(programs, setup)
+  return setup
+}
+
+function createPlan(
+  programs: PolicyPrograms,
+  validation: AdmissionExpression,
+): AttributionPlan | undefined {
+  const setup = getSetup(programs)
+  const term = setup.terms.of(validation)
+  if (term === undefined) return undefined
+  const plan = {
+    setup,
+    term,
+    footprint: computeFootprint(term),
+    answers: new Answers(),
+    remembered: 0,
+  }
+  plans.set(validation, plan)
+  return plan
+}
+
+/** Objects that look the same to a validation share one explanation. */
+function rememberedFields(
+  plan: AttributionPlan,
+  failed: FailedValidation,
+  object: JsonObject,
+): readonly FailingField[] {
+  const { matched, params } = failed.input
+  const marks: unknown[] = [matched.kind, plan.term.reads & READS.params && params]
+  plan.footprint?.addMarks(object, marks)
+  if (plan.footprint === undefined || !isSmall(marks)) return getFields(plan, failed, object)
+  if (plan.remembered === MAX_CACHED_ATTRIBUTIONS) {
+    plan.answers = new Answers()
+    plan.remembered = 0
+  }
+  let at = plan.answers
+  for (const mark of marks) at = at.get(mark) ?? at.set(mark, new Answers())
+  if (at.fields === undefined) plan.remembered++
+  at.fields ??= getFields(plan, failed, object)
+  return at.fields
+}
+
+function isSmall(marks: readonly unknown[]): boolean {
+  let chars = 0
+  for (const mark of marks) chars += typeof mark === 'string' ? mark.length : 0
+  return marks.length <= MAX_FOOTPRINT_MARKS && chars <= MAX_FOOTPRINT_TEXT
+}
+
+function getFields(
+  { setup, term }: AttributionPlan,
+  { input, context }: FailedValidation,
+  object: JsonObject,
+): FailingField[] {
+  const host = context && term.reads & READS.authorizer ? authorizerHost(context) : undefined
+  const evaluator = new FieldEvaluator(setup, input, host)
+  const demands = rankDemands(evaluator.explain(term, true)?.demands ?? [])
+  // If a key is missing, say in the params, a field that is set may be right as it is.
+  const overwrites = demands.some(({ field, fix }) => fix && field.value !== undefined)
+  const isSure = !(overwrites && lacksKey(evaluator.evaluate(term))) && !evaluator.isExhausted
+  const fields: FailingField[] = []
+  let fixed = object
+  for (const { field, fix } of demands) {
+    const { path, value } = field
+    // A list that is cut short must not look as if its fixes were all that it takes.
+    const isCut = fields.length === MAX_FAILING_FIELDS - 1 && demands.length > MAX_FAILING_FIELDS
+    const isOffered = fix && isSure && !isCut && isHarmless(object, path, value, fix)
+    const next = isOffered && withFix(input.matched.kind, fixed, path, fix)
+    fields.push(next ? { path, fix } : { path })
+    fixed = next || fixed
+    if (isCut) break
+  }
+  if (fixed === object) return fields
+  const after = new FieldEvaluator(
+    setup,
+    { ...input, request: { ...input.request, object: fixed } },
+    host,
+  )
+  return doFixesWork(after, term, fields) ? fields : fields.map(({ path }) => ({ path }))
+}
+
+/** True if the validation now holds, or fails only over fields that were not fixed. */
+function doFixesWork(after: FieldEvaluator, term: Term, fields: readonly FailingField[]): boolean {
+  if (fields.every(({ fix }) => fix)) return after.evaluate(term) === true
+  const left = after.explain(term, true)?.demands ?? []
+  const fixed = fields
+    .filter(({ fix }) => fix)
+    .map(({ path }) => path.reduce((field, step) => field.at(step), after.root))
+  return !after.isExhausted && !left.some(({ field }) => fixed.includes(field))
+}

@@ -1,0 +1,97 @@
+import { nameOf, withMetadata } from '../../apiserver/fields.ts'
+import { identityOf, placed } from '../../apiserver/input/cluster.ts'
+import type { InputObject } from '../../apiserver/source.ts'
+import { groupsOf } from '../../grouped.ts'
+import { isJsonEqual, type JsonObject } from '../../json.ts'
+import { getControl } from '../describe.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
+import { createParamTest, type GivenObject } from './gather.ts'
+import { getKind, isAdmissionRule, POLICY } from './kinds.ts'
+import { isLive, reapplyManifests } from './reapplied.ts'
+
+/** Kustomize and Helm put a namespace on these too, which the API server ignores. */
+const CLUSTER_SCOPED =
+  /^(Namespace|CustomResourceDefinition|ClusterRole(Binding)?|(Priority|Runtime|Storage|Ingress)Class)$/
+
+/**
+ * One object for each name. A library's params yield to the user's, and what the cluster holds
+ * yields to a manifest. Of any other two that differ, neither is used.
+ */
+export function withoutNameConflicts(
+  given: readonly GivenObject[],
+  namespace: string | undefined,
+  diagnostics: ScanDiagnostics,
+): GivenObject[] {
+  const isParam = createParamTest(given.filter(isAdmissionRule))
+  const all = given.map((each) => ({ ...each, object: inScope(each, namespace) }))
+  const named = groupsOf(all, ({ object }) => identityOf(object)).flatMap((group) => {
+    const own = group.filter(({ from }) => from !== 'libraries')
+    const isRule = group.some(isAdmissionRule)
+    // Nobody applies a library, so it replaces nothing that the cluster holds.
+    const rivals = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
+    // A change under review must not weaken the rules that were written down to judge it.
+    const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
+    return applied(rivals, isGuarded ? isLive : ({ from }) => from === 'policies', diagnostics)
+  })
+  return withoutSharedControls(named, diagnostics)
+}
+
+function inScope(input: InputObject, namespace: string | undefined): JsonObject {
+  return isAdmissionRule(input) || CLUSTER_SCOPED.test(getKind(input))
+    ? withMetadata(input.object, { namespace: undefined })
+    : placed(input.object, namespace)
+}
+
+function applied(
+  group: readonly GivenObject[],
+  yields: (each: GivenObject) => boolean,
+  diagnostics: ScanDiagnostics,
+): GivenObject[] {
+  if (group.every(yields) || !group.some(yields)) return agreed(group, diagnostics)
+  const [held] = agreed(group.filter(yields), diagnostics)
+  const [written] = agreed(
+    group.filter((each) => !yields(each)),
+    diagnostics,
+  )
+  return held && written ? [reapplyManifests(held, written, diagnostics)] : []
+}
+
+function agreed(
+  [first, ...others]: readonly GivenObject[],
+  diagnostics: ScanDiagnostics,
+): GivenObject[] {
+  if (first === undefined) return []
+  const rival = others.find(({ object }) => !isJsonEqual(object, first.object))
+  if (rival === undefined) return [first]
+  const message = `${getSubject(rival)} differs from the one at ${describeLocation(first)}, so neither is used`
+  // Overlays often differ in these, and a check that depends on one becomes unknown.
+  if (getKind(first) === 'ServiceAccount')
+    diagnostics.notice('info', message, rival.locate?.('metadata.name'))
+  else diagnostics.addError(message, rival.locate?.('metadata.name'))
+  return []
+}
+
+function withoutSharedControls(all: GivenObject[], diagnostics: ScanDiagnostics): GivenObject[] {
+  const labelled = all.filter((each) => getKind(each) === POLICY && getControl(each) !== '')
+  const dropped = new Set<GivenObject>()
+  for (const group of groupsOf(labelled, (each) => getControl(each).toLowerCase())) {
+    const [first, ...rivals] = group
+    // The user's own policies may share a label: the cluster applies them all.
+    if (!group.some(({ from }) => from === 'libraries')) continue
+    for (const rival of rivals) {
+      const message = `control ${getControl(first)} is claimed by both ${nameOf(rival.object)} and ${nameOf(first.object)} at ${describeLocation(first)}, so neither is used; --skip one by its name`
+      diagnostics.addError(message, rival.locate?.('metadata.labels.controlId'))
+      dropped.add(first).add(rival)
+    }
+  }
+  return all.filter((each) => !dropped.has(each))
+}
+
+function getSubject(input: InputObject): string {
+  return `${getKind(input)} ${JSON.stringify(nameOf(input.object))}`
+}
+
+function describeLocation({ locate }: InputObject): string {
+  const place = locate?.('metadata.name')
+  return `${place?.file}:${place?.line}`
+}

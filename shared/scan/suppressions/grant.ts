@@ -1,0 +1,68 @@
+import { API_SERVER, type ScanNotice, type ScanPolicy, type Suppression } from '../report.ts'
+import { createStaleNotice, type SuppressionScope } from './source.ts'
+
+/** What a comment or a PolicyException says. */
+export interface GrantTerms {
+  /** What a notice calls it. */
+  title: string
+  names: readonly string[]
+  waiver: Suppression
+  /** Epoch milliseconds: the last instant at which it applies. */
+  expiresAt: number
+}
+
+/** A waiver for some policies, which keeps track of those it was needed for. */
+export class Grant {
+  readonly #terms: GrantTerms
+  readonly #scope: SuppressionScope
+  /** The policies that each name stands for. */
+  readonly #named = new Map<string, string[]>()
+  readonly #covered: ReadonlySet<string>
+  readonly #used = new Set<string>()
+
+  constructor(
+    terms: GrantTerms,
+    scope: SuppressionScope,
+    isNamed: (policy: ScanPolicy, name: string) => boolean,
+  ) {
+    this.#terms = terms
+    this.#scope = scope
+    for (const name of terms.names) {
+      const policies = scope.policies.filter(
+        (each) => each.name !== API_SERVER && isNamed(each, name),
+      )
+      this.#named.set(
+        name,
+        policies.map((each) => each.name),
+      )
+    }
+    this.#covered = new Set(this.#isExpired() ? [] : [...this.#named.values()].flat())
+  }
+
+  covers(policy: string): boolean {
+    return this.#covered.has(policy)
+  }
+
+  use(policy: string): Suppression {
+    this.#used.add(policy)
+    return this.#terms.waiver
+  }
+
+  notices(): ScanNotice[] {
+    const { title, waiver } = this.#terms
+    return this.#whyStale().map((why) => createStaleNotice(`${title} ${why}`, waiver.place))
+  }
+
+  #isExpired(): boolean {
+    return this.#scope.now > this.#terms.expiresAt
+  }
+
+  #whyStale(): string[] {
+    if (this.#isExpired()) return [`expired on ${this.#terms.waiver.until}, so it waives nothing`]
+    const mayBeNeeded = (policy: string) => this.#used.has(policy) || !this.#scope.isApplied(policy)
+    return [...this.#named].flatMap(([name, policies]) => {
+      if (policies.length === 0) return `names ${name}, but there is no such policy`
+      return policies.some(mayBeNeeded) ? [] : `is unused: it matches no finding of ${name}`
+    })
+  }
+}

@@ -1,0 +1,116 @@
+import type { ScanFile } from '../input.ts'
+import { formatObject } from '../names.ts'
+import type { ScanFinding, ScanNotice, Suppression } from '../report.ts'
+import {
+  type BaselineEntries,
+  type BaselineEntry,
+  getTypeInKey,
+  readBaseline,
+  toEntry,
+  toFileKey,
+  toObjectKey,
+} from './baseline.ts'
+import {
+  createStaleNotice,
+  type SuppressionScope,
+  type SuppressionSource,
+  type SuppressionTarget,
+} from './source.ts'
+
+const SUPPRESSION: Suppression = { by: 'baseline', reason: 'listed in the baseline' }
+
+/** The findings that a baseline lists for the scanned files. */
+export function createBaselineSuppressions(
+  file: ScanFile,
+  scope: SuppressionScope,
+): SuppressionSource {
+  const { entries, errors } = readBaseline(file)
+  const known = new Map(withinScope(entries, scope))
+  const unjudged = new Set<SuppressionTarget>()
+  return {
+    open(_manifest, object, asked) {
+      const findings = known.get(`${toObjectKey(object)} in ${toFileKey(object.place.file)}`)
+      if (findings === undefined) return undefined
+      return (finding) => {
+        if (!findings.take(finding)) return undefined
+        if (asked === undefined) unjudged.add(object)
+        return SUPPRESSION
+      }
+    },
+    finish() {
+      const stale = [...known].flatMap(([where, findings]) => {
+        const policies = findings.unmatched().join(', ')
+        const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again`
+        return policies === ''
+          ? []
+          : createStaleNotice(message, { file: file.name, line: 1, column: 1 })
+      })
+      return { errors, notices: [...[...unjudged].map(createUnjudgedNotice), ...stale] }
+    },
+  }
+}
+
+/** Entries that this scan cannot meet must not be called stale. */
+function* withinScope(
+  entries: BaselineEntries,
+  scope: SuppressionScope,
+): Generator<[string, KnownFindings]> {
+  const off = new Set(
+    scope.policies.map(({ name }) => name).filter((name) => !scope.isApplied(name)),
+  )
+  for (const file of scope.files.map(toFileKey)) {
+    for (const [object, listed] of Object.entries(entries[file] ?? {})) {
+      if (scope.isJudged?.(getTypeInKey(object)) === false) continue
+      yield [
+        `${object} in ${file}`,
+        new KnownFindings(listed.filter(({ policy }) => !off.has(policy))),
+      ]
+    }
+  }
+}
+
+function createUnjudgedNotice(object: SuppressionTarget): ScanNotice {
+  const message = `no policy has judged ${formatObject(object)}: the API server refuses it first, which the baseline waives`
+  return { type: 'uncovered-file', message, place: object.place }
+}
+
+/** The entries of one object. Each listed field excuses one field of one finding. */
+class KnownFindings {
+  /** How often each field may still occur, by policy. */
+  readonly #left = new Map<string, Map<string, number>>()
+  readonly #undecided = new Set<string>()
+
+  constructor(entries: readonly BaselineEntry[]) {
+    for (const entry of entries) {
+      const counts = this.#left.get(entry.policy) ?? new Map<string, number>()
+      for (const key of getKeys(entry)) counts.set(key, (counts.get(key) ?? 0) + 1)
+      this.#left.set(entry.policy, counts)
+    }
+  }
+
+  /** Uses up the fields of a finding. True if all of them were listed. */
+  take(finding: ScanFinding): boolean {
+    if (finding.verdict === 'unknown') this.#undecided.add(finding.policy)
+    const counts = this.#left.get(finding.policy)
+    if (counts === undefined) return false
+    let isKnown = true
+    for (const key of getKeys(toEntry(finding))) {
+      const count = counts.get(key) ?? 0
+      if (count === 0) isKnown = false
+      if (count > 1) counts.set(key, count - 1)
+      else counts.delete(key)
+    }
+    if (counts.size === 0) this.#left.delete(finding.policy)
+    return isKnown
+  }
+
+  /** The policies with entries that certainly no longer occur. */
+  unmatched(): string[] {
+    return [...this.#left.keys()].filter((policy) => !this.#undecided.has(policy))
+  }
+}
+
+function getKeys({ verdict, check, binding, param, via, fields }: BaselineEntry): string[] {
+  const key = [verdict, check, binding, param, via].join('\n')
+  return fields.length === 0 ? [key] : fields.map((field) => `${key}\n${field}`)
+}
