@@ -1,5 +1,16 @@
 import { AdmissionError } from '../errors.ts'
-import { type Glob, plainGlob } from './plain-glob.ts'
+
+/**
+ * Image globs as Kyverno understands them: the gobwas syntax compiled without separators, so `*`
+ * and `**` both match any text, `/` included. `?` is one character, `[abc]`, `[a-z]` and `[!…]` are
+ * one character of a set, `{a,b}` is one of several patterns, `\` takes the next character
+ * literally. Anchored at both ends, case-sensitive.
+ */
+export interface Glob {
+  readonly pattern: string
+  /** True when the whole text matches. Time is at most text length × pattern length, whatever either holds. */
+  matches(text: string): boolean
+}
 
 /** An image glob, characters: longer than any reference it could match. */
 export const MAX_GLOB_CHARS = 1024
@@ -184,4 +195,28 @@ function codePoint(character: string): number {
 function fault(pattern: string, reason: string, at?: number): AdmissionError {
   const place = at === undefined ? '' : ` at character ${at + 1}`
   return new AdmissionError('POLICY_INVALID', `glob ${JSON.stringify(pattern)}${place}: ${reason}`)
+}
+
+/**
+ * The fast path for patterns whose only wildcards are stars, as nearly all are; undefined for any
+ * other. `indexOf` is many times faster than the automaton.
+ */
+function plainGlob(pattern: string): Glob | undefined {
+  if (/[?[{\\]/.test(pattern)) return undefined
+  const [first = '', ...middle] = pattern.split(/\*+/)
+  const last = middle.pop()
+  if (last === undefined) return { pattern, matches: (text) => text === first }
+  return { pattern, matches: (text) => isJoined(first, middle, last, text) }
+}
+
+/** True when the text is the pieces in their order with any text between them: leftmost first, the last at the end. */
+function isJoined(first: string, middle: readonly string[], last: string, text: string): boolean {
+  if (!text.startsWith(first)) return false
+  let at = first.length
+  for (const piece of middle) {
+    const found = text.indexOf(piece, at)
+    if (found < 0) return false
+    at = found + piece.length
+  }
+  return text.length - last.length >= at && text.endsWith(last)
 }

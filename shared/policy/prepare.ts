@@ -1,8 +1,9 @@
 import type { Node } from '../cel/ast.ts'
-import { plainLibrary } from '../cel/library/tiers/plain.ts'
+import { coreLibrary } from '../cel/library/core.ts'
 import { loadRegex } from '../cel/regex/load.ts'
 import { isBuiltIn } from '../cel/run/call.ts'
-import { type Costs, plainCosts } from '../cel/run/cost/standard.ts'
+import { kubernetesCosts } from '../cel/run/cost/kubernetes.ts'
+import type { Costs } from '../cel/run/cost/standard.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import type { Library } from '../cel/run/implementation.ts'
 import { type PlanOptions, planWith } from '../cel/run/plan/planner.ts'
@@ -10,11 +11,10 @@ import type { Program } from '../cel/run/program.ts'
 import { childrenOf } from '../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
-import type { attestorValues } from './attestor-values.ts'
+import { attestorValues } from './attestor-values.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
-import type { compileGlob } from './glob.ts'
+import { compileGlob, type Glob } from './glob.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
-import { type Glob, plainGlob } from './plain-glob.ts'
 import type { CompiledPolicy, PolicyAttestor, UnresolvedAttestor } from './types.ts'
 
 /** A policy whose expressions are planned: made once per isolate, used by any number of requests at the same time. */
@@ -50,28 +50,14 @@ export const NAMESPACE_NEED = 'namespaceObject'
 /** The parts of the CEL runtime that only some policies use, each loaded when the first such policy comes along. */
 export interface Runtime {
   regex?: RegexEngine
-  /** A library that includes `plainLibrary` and more. */
+  /** The extended library; absent if the core library is enough. */
   library?: Library
-  /** The costs of that library's functions. */
-  costs?: Costs
   prepareExceptions?: typeof prepareExceptions
-  attestorValues?: typeof attestorValues
-  /** For patterns that are more than text and stars. */
-  compileGlob?: typeof compileGlob
 }
 
 /** Loads the optional parts of the runtime that a policy needs. */
 export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
   const runtime = await runtimeFor(everyExpression(policy))
-  if (policy.attestors.some(isUnresolved)) {
-    const { attestorValues } = await import('./attestor-values.ts')
-    runtime.attestorValues = attestorValues
-  }
-  const globs = policy.matchImageReferences.flatMap((r) => ('glob' in r ? [r.glob] : []))
-  if (globs.some((glob) => plainGlob(glob) === undefined)) {
-    const { compileGlob } = await import('./glob.ts')
-    runtime.compileGlob = compileGlob
-  }
   if (policy.exceptions.length > 0) {
     const { prepareExceptions } = await import('./exemption.ts')
     runtime.prepareExceptions = prepareExceptions
@@ -81,36 +67,12 @@ export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
 
 /** Loads the optional parts of the runtime that these expressions need. */
 export async function runtimeFor(expressions: readonly CheckedExpression[]): Promise<Runtime> {
-  const needsRegex = expressions.some(({ needs }) => needs.includes('regex'))
-  const library = await libraryFor(expressions)
-  return {
-    ...(needsRegex ? { regex: await loadRegex() } : {}),
-    ...(library === undefined ? {} : { library, costs: await loadCosts() }),
+  const runtime: Runtime = {}
+  if (expressions.some(({ needs }) => needs.includes('regex'))) runtime.regex = await loadRegex()
+  if (!expressions.every(({ ast }) => isWithin(ALWAYS, ast))) {
+    runtime.library = (await import('../cel/library/extended.ts')).extendedLibrary
   }
-}
-
-/** Not needed for `plainLibrary`, which has none of the functions they price. */
-async function loadCosts(): Promise<Costs> {
-  return (await import('../cel/run/cost/kubernetes.ts')).kubernetesCosts
-}
-
-/**
- * The smallest library with every function that the expressions call; undefined if `ALWAYS` is
- * enough.
- */
-async function libraryFor(expressions: readonly CheckedExpression[]): Promise<Library | undefined> {
-  const isEnough = (library: Library) => expressions.every(({ ast }) => isWithin(library, ast))
-  if (isEnough(ALWAYS)) return undefined
-  const { coreLibrary } = await import('../cel/library/tiers/core.ts')
-  if (isEnough({ ...coreLibrary, ...IMAGE_LIBRARY })) return coreLibrary
-  const [{ kyvernoLibrary }, { kyvernoFunctions }] = await Promise.all([
-    import('../cel/library/tiers/kyverno.ts'),
-    import('../cel/library/kyverno.ts'),
-  ])
-  const kyverno = { ...kyvernoLibrary, ...kyvernoFunctions }
-  if (isEnough({ ...kyverno, ...IMAGE_LIBRARY })) return kyverno
-  const { kyvernoHostFunctions } = await import('../cel/library/kyverno-host.ts')
-  return { ...kyverno, ...kyvernoHostFunctions }
+  return runtime
 }
 
 /**
@@ -140,7 +102,7 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
       program: program(expression),
     })),
     references: policy.matchImageReferences.map((reference) =>
-      'glob' in reference ? globOf(reference.glob, runtime) : program(reference.expression),
+      'glob' in reference ? compileGlob(reference.glob) : program(reference.expression),
     ),
     extractors: policy.images.map(({ name, expression }) => ({
       name,
@@ -159,7 +121,7 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
       key,
       program: program(valueExpression),
     })),
-    attestors: attestorsOf(policy, program, runtime),
+    attestors: attestorsOf(policy, program),
     attestations: byName(policy.attestations, (name) => name),
     ...readsNamespace(policy),
     ...exceptionsOf(policy, program, runtime),
@@ -167,9 +129,8 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
 }
 
 function attestorsOf(
-  { name, attestors }: CompiledPolicy,
+  { attestors }: CompiledPolicy,
   program: (expression: CheckedExpression) => Program,
-  { attestorValues }: Runtime,
 ): PreparedPolicy['attestors'] {
   const all = byName(attestors, (each) => new AttestorValue(each))
   const planned = attestors.filter(isUnresolved).map((attestor) => ({
@@ -179,9 +140,6 @@ function attestorsOf(
     }),
   }))
   if (planned.length === 0) return () => all
-  if (attestorValues === undefined) {
-    throw new TypeError(`policy ${name} has attestors with expressions and no runtime for them`)
-  }
   return (activation) => ({ ...all, ...attestorValues(planned, activation) })
 }
 
@@ -196,12 +154,6 @@ function readsNamespace(policy: CompiledPolicy): Pick<PreparedPolicy, 'readsName
   return everyExpression(policy).some(isRead) ? { readsNamespace: 'evaluation' } : {}
 }
 
-function globOf(pattern: string, { compileGlob }: Runtime): Glob {
-  const glob = plainGlob(pattern) ?? compileGlob?.(pattern)
-  if (glob === undefined) throw new TypeError(`no runtime for the pattern ${pattern}`)
-  return glob
-}
-
 /** Throws rather than run a policy without its exceptions, which would give wrong verdicts. */
 function exceptionsOf(
   policy: CompiledPolicy,
@@ -213,17 +165,13 @@ function exceptionsOf(
   throw new TypeError(`policy ${policy.name} has exceptions and no runtime for them`)
 }
 
-const ALWAYS: Library = { ...plainLibrary, ...IMAGE_LIBRARY }
+const ALWAYS: Library = { ...coreLibrary, ...IMAGE_LIBRARY }
 
 /** What every expression of an image policy is planned with. */
-export function planOptions({
-  regex,
-  library,
-  costs = plainCosts,
-}: Runtime): PlanOptions & { costs: Costs } {
+export function planOptions({ regex, library }: Runtime): PlanOptions & { costs: Costs } {
   return {
     profile: 'kyverno',
-    costs,
+    costs: kubernetesCosts,
     implementations: library === undefined ? ALWAYS : { ...library, ...IMAGE_LIBRARY },
     ...(regex === undefined ? {} : { regex }),
   }

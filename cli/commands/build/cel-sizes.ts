@@ -29,7 +29,7 @@ export const CEL_BUDGETS: Readonly<Record<CelBundleName, { bytes?: number; loadM
 
 const PLAN =
   "export { plan } from './run/plan/profile.ts'\nexport { Variables } from './run/variables.ts'\n"
-const CORE = `${PLAN}export { toJson } from './run/to-json.ts'\nexport { coreLibrary } from './library/tiers/core.ts'\n`
+const CORE = `${PLAN}export { toJson } from './run/to-json.ts'\nexport { coreLibrary } from './library/core.ts'\n`
 const REGEX =
   "import { loadRegex } from './regex/load.ts'\nexport const regex = await loadRegex()\n"
 
@@ -40,7 +40,7 @@ const REGEX =
 const ENTRIES: Readonly<Record<CelBundleName, string>> = {
   'cel/core': CORE,
   'cel/regex': `${CORE}${REGEX}`,
-  'cel/all': `${CORE}${REGEX}export { kubernetesLibrary } from './library/tiers/kyverno.ts'\n`,
+  'cel/all': `${CORE}${REGEX}export { kubernetesLibrary } from './library/extended.ts'\n`,
 }
 
 /** Builds and measures each CEL runtime bundle in turn, in a temporary folder. */

@@ -41,12 +41,7 @@ const ENTRIES: Readonly<Record<BundleName, string>> = {
 }
 
 /** Lazy modules that nearly every first review needs. They go into the chunk that a Lambda starts with. */
-const COMMON = [
-  'functions/events/emit.ts',
-  'shared/cel/library/tiers/core.ts',
-  'shared/cel/run/cost/kubernetes.ts',
-  'shared/engine/existing/controlled.ts',
-]
+const COMMON = ['functions/events/emit.ts', 'shared/engine/existing/controlled.ts']
 const VERIFYING = [
   ...COMMON,
   'functions/adapters/http/fetch.ts',

@@ -16,7 +16,7 @@ import {
   toNumber,
   Uint,
 } from '../values.ts'
-import { bytesToString, doubleToString } from './conversions-scalar.ts'
+import { bytesToString, doubleToString } from './conversions.ts'
 import { plainFixed, toFixedDecimal, toScientificDecimal } from './decimal.ts'
 import {
   type Clause,

@@ -22,7 +22,7 @@ import {
   UINT_MAX,
   Uint,
 } from '../values.ts'
-import { doubleToString } from './conversions-scalar.ts'
+import { doubleToString } from './conversions.ts'
 import { parseDuration, parseTimestamp } from './time.ts'
 
 /** A CEL value as JSON that keeps its type: what conformance cases and `countersign cel` exchange. */

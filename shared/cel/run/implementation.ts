@@ -46,7 +46,7 @@ export interface Implementation {
 /**
  * Implementations by overload id. The id ties together the parts of a CEL function:
  * - compile/declare/ declares its signature, and compile/profiles.ts adds it to profiles;
- * - library/ implements it, and library/tiers/ decides what it is loaded with;
+ * - library/ implements it, and lists it in core.ts or extended.ts;
  * - run/cost/ prices it, if it costs anything but 1.
  *
  * Operators and `size` are in no library (see `isBuiltIn`); macros are in compile/parse/macros.ts.

@@ -694,12 +694,12 @@ describe('preparePolicy', () => {
     {
       name: 'a function few policies use needs the library',
       expression: 'isIP(object.kind)',
-      parts: ['costs', 'library'],
+      parts: ['library'],
     },
     {
       name: 'both may be needed, also in a macro',
       expression: '["a"].all(x, x.matches("a") && isQuantity(x))',
-      parts: ['costs', 'library', 'regex'],
+      parts: ['library', 'regex'],
     },
   ])('$name', async ({ expression, parts }) => {
     const policy = await compiledPolicy({ validations: [{ expression }] })

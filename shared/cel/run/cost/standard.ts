@@ -96,9 +96,3 @@ const DEFAULT: Readonly<Record<string, CallCost>> = {
 export function defaultCost(overload: string | undefined): CallCost {
   return (overload !== undefined && Object.hasOwn(DEFAULT, overload) && DEFAULT[overload]) || one
 }
-
-/** cel-go's default cost model, without any library's overrides. */
-export const plainCosts: Costs = {
-  call: (_, overload) => defaultCost(overload),
-  equality: () => comparisonCost,
-}

@@ -54,7 +54,7 @@ export interface PlanOptions {
   /** Decides whether constants are folded, and what a presence test costs. */
   profile: Profile
   /**
-   * Every function the expression may call beyond the operators: a tier from library/tiers/, plus
+   * Every function the expression may call beyond the operators: a library from library/, plus
    * any host functions.
    */
   implementations: Library

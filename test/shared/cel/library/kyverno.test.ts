@@ -7,11 +7,11 @@ import {
   NAMESPACED_RESOURCE_FUNCTIONS,
 } from '#shared/cel/compile/declare/kyverno.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
+import { kyvernoLibrary } from '#shared/cel/library/extended.ts'
 import { kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
 import { KYVERNO, KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
 import { kyvernoHostFunctions } from '#shared/cel/library/kyverno-host.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
-import { kyvernoLibrary } from '#shared/cel/library/tiers/kyverno.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { Host, HostCall, TypeName } from '#shared/cel/types.ts'
 

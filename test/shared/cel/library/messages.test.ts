@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
-import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { kubernetesLibrary } from '#shared/cel/library/extended.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import { toJson } from '#shared/cel/run/to-json.ts'
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
-import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { kubernetesLibrary } from '#shared/cel/library/extended.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { Budget } from '#shared/cel/types.ts'
 import { normalInt } from '#shared/cel/values.ts'

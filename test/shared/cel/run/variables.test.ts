@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { compose } from '#shared/cel/compile/composition.ts'
-import { kubernetesLibrary } from '#shared/cel/library/tiers/kyverno.ts'
+import { kubernetesLibrary } from '#shared/cel/library/extended.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import { type NamedProgram, unescapeName, Variables } from '#shared/cel/run/variables.ts'
 import type { CheckedExpression, CompileResult } from '#shared/cel/types.ts'

@@ -1,6 +1,6 @@
 import { compile, formatIssues } from '../../../../cel/compile/compile.ts'
 import { createEnvironment, type Environment } from '../../../../cel/compile/environment.ts'
-import { kubernetesLibrary } from '../../../../cel/library/tiers/kyverno.ts'
+import { kubernetesLibrary } from '../../../../cel/library/extended.ts'
 import { compileRegex } from '../../../../cel/regex/engine.ts'
 import { releasePlan } from '../../../../cel/release/plan.ts'
 import type { Program } from '../../../../cel/run/program.ts'
