@@ -6,6 +6,7 @@ import {
   blocksOf,
   blockUnder,
   commandsOf,
+  isProjectFile,
   PAGES,
   ROOT,
   readPage,
@@ -53,7 +54,7 @@ test.each(pages.filter(({ blocks }) => blocks.some(isLocal)))(
     const terminal = await offlineTerminal()
     const project = await exampleProject(terminal.folder)
     for (const block of blocks) {
-      if (block.language === 'yaml') await project.save(block)
+      if (isProjectFile(block)) await project.save(block)
       if (isLocal(block)) await terminal.paste(block)
     }
   },

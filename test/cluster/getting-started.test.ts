@@ -18,14 +18,14 @@ async function localDockerHub(): Promise<Record<string, string>> {
   return { ...reroutedTo(relay.port), NODE_EXTRA_CA_CERTS: workspace.write('hub-ca.pem', tls.ca) }
 }
 
-describeCluster('the README and the page on getting started', () => {
-  test('lead from a new project to a denied Pod, an admitted one, and a cluster without webhooks', async () => {
+describeCluster('the page on getting started', () => {
+  test('leads from a new project to a denied Pod, an admitted one, and a cluster without webhooks', async () => {
     const { registry, workspace, neighbours, plane } = stage
     // Only the two addresses are changed, to free ones.
-    const pages = (readPage('README.md') + readPage('docs/start/getting-started.md'))
+    const page = readPage('docs/start/getting-started.md')
       .replaceAll('8443', String(await freePort()))
       .replaceAll('localhost:5000', registry.host)
-    const step = (heading: string, index = 0) => blockUnder(pages, heading, index)
+    const step = (heading: string, index = 0) => blockUnder(page, heading, index)
     // Should cosign want a trusted root, it asks the local registry and not Sigstore.
     const { paste, startDev } = openTerminal(workspace, {
       COSIGN_PASSWORD: '',
@@ -33,21 +33,20 @@ describeCluster('the README and the page on getting started', () => {
     })
 
     const printed = await startDev(step('Start the webhooks'), await localDockerHub())
-    await paste(step('Deny a Pod in a cluster'))
+    await paste(step('Deny a Pod'))
     await neighbours.inForce()
-    await paste(step('Deny a Pod in a cluster', 1), 1)
+    await paste(step('Deny a Pod', 1), 1)
     expect(printed()).toContain('validate deny CREATE my-cluster/default/v1/Pod/web')
 
     await registry.push('shop/api')
-    await paste(step('Use a local registry'))
-    await expect.poll(printed).toContain('reloaded: signed-images')
     await paste(step('Sign an image'))
-    await paste(step('Sign an image', 2))
+    await expect.poll(printed).toContain('reloaded: signed-images')
     await paste(step('Sign an image', 1))
-    await paste({ ...step('Sign an image', 2), output: /(✓ bundle.*){2}/s })
+    await paste(step('Sign an image', 3))
+    await paste(step('Sign an image', 2))
+    await paste({ ...step('Sign an image', 3), output: /(✓ bundle.*){2}/s })
     await paste({ ...step('Attest an image'), output: /application\/vnd\.in-toto\+json/ })
     await paste(step('Get it admitted'))
-    await paste(step('Get it admitted', 1))
     expect(printed()).toMatch(/validate allow .*Pod\/api .*seal open calls \{"registry":0/)
     await paste(step('Troubleshooting'))
 

@@ -1,4 +1,5 @@
 import type * as z from 'zod'
+import { markdownTable } from './pages.ts'
 
 type Schema = z.core.JSONSchema.JSONSchema
 
@@ -25,20 +26,16 @@ export function keysOf(schema: Schema, parent = ''): ConfigKey[] {
 export function configReference(root: Schema): string {
   const top = keysOf(root).filter(({ name }) => !name.includes('.'))
   const sections = top.flatMap(({ name, schema }) => {
-    const keys = keysOf(schema, name)
-    return keys.length === 0 ? [] : [`### ${code(name)}`, tableOf(keys)]
+    const keys = keysOf(schema).map((key) => ({ ...key, name: key.name.replace(/^\[\]\./, '') }))
+    const heading = schema.type === 'array' ? `${name}[]` : name
+    return keys.length === 0 ? [] : [`### ${code(heading)}`, tableOf(keys)]
   })
   return [tableOf(top), ...sections].join('\n\n')
 }
 
-/** Columns are padded as the formatter pads them. */
 function tableOf(keys: readonly ConfigKey[]): string {
-  const header = ['Key', 'Value', 'Description']
   const rows = keys.map((key) => [code(key.name), valueCell(key), key.schema.description ?? ''])
-  const widths = header.map((_, at) => Math.max(...[header, ...rows].map((row) => row[at]!.length)))
-  return [header, widths.map((width) => '-'.repeat(width)), ...rows]
-    .map((row) => `| ${row.map((cell, at) => cell.padEnd(widths[at]!)).join(' | ')} |`)
-    .join('\n')
+  return markdownTable(['Key', 'Value', 'Description'], rows)
 }
 
 function valueCell({ schema, isRequired }: ConfigKey): string {

@@ -5,14 +5,12 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'
 import { helpTexts } from './help.ts'
-import { type Block, blocksOf, commandsOf, PAGES, readPage } from './pages.ts'
+import { blocksOf, commandsOf, isProjectFile, PAGES, readPage } from './pages.ts'
 import { exampleProject } from './project.ts'
 
 const pages = PAGES.map((page) => ({ page, blocks: blocksOf(readPage(page)) }))
-// Prometheus rules are checked by promtool, in the clients suite.
-const isYaml = ({ language, text }: Block) => language === 'yaml' && !text.startsWith('groups:')
 
-test.each(pages.filter(({ blocks }) => blocks.some(isYaml)))(
+test.each(pages.filter(({ blocks }) => blocks.some(isProjectFile)))(
   'the policies and configs of $page pass lint',
   async ({ blocks }) => {
     const folder = await mkdtemp(path.join(tmpdir(), 'countersign-docs-'))
@@ -24,7 +22,7 @@ test.each(pages.filter(({ blocks }) => blocks.some(isYaml)))(
       path.join(folder, 'policies.pub'),
       publicKey.export({ type: 'spki', format: 'pem' }),
     )
-    for (const block of blocks.filter(isYaml)) {
+    for (const block of blocks.filter(isProjectFile)) {
       await project.save(block)
       const { code, out, err } = await countersign(['lint', '--config', project.config])
       expect(code, `${block.heading}: ${out}${err}`).toBe(0)

@@ -5,8 +5,16 @@ export async function helpTexts(
   words: readonly string[] = [],
 ): Promise<[name: string, help: string][]> {
   const { out } = await countersign([...words, '--help'])
-  const listing = /^Commands:\n(.*?)\n\n/ms.exec(out)?.[1] ?? ''
-  const names = (listing.match(/(?<=^ {2})[a-z-]+/gm) ?? []).filter((name) => name !== 'help')
-  const below = await Promise.all(names.map((name) => helpTexts([...words, name])))
+  const below = await Promise.all(listCommands(out).map(({ name }) => helpTexts([...words, name])))
   return [[['countersign', ...words].join(' '), out.trimEnd()], ...below.flat()]
+}
+
+/** The subcommands that a `--help` text lists, apart from `help` itself. */
+export function listCommands(help: string): { name: string; summary: string }[] {
+  const listing = /^Commands:\n(.*?)\n\n/ms.exec(`${help}\n\n`)?.[1] ?? ''
+  // A long summary is wrapped onto lines with a deeper indent.
+  const rows = listing.replace(/\n {3,}/g, ' ').matchAll(/^ {2}([a-z-]+).*? {2,}(.+)$/gm)
+  return [...rows]
+    .map(([, name = '', summary = '']) => ({ name, summary }))
+    .filter(({ name }) => name !== 'help')
 }

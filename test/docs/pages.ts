@@ -43,6 +43,11 @@ function patternOf(shown: string): RegExp {
   return new RegExp(`^\\s*${literal.replaceAll('…', '.*')}\\s*$`, 's')
 }
 
+/** True for YAML that the reader saves in a project. The clients suite checks Prometheus rules. */
+export function isProjectFile({ language, text }: Block): boolean {
+  return language === 'yaml' && !text.startsWith('groups:')
+}
+
 /** The commands of a shell block, with quoted text emptied. */
 export function commandsOf({ language, text }: Block): string[] {
   if (language !== 'sh') return []
@@ -61,4 +66,10 @@ export function blockUnder(markdown: string, heading: string, index = 0): Block 
   )[index]
   if (block === undefined) throw new Error(`no shell block ${index} under "${heading}"`)
   return block
+}
+
+export function markdownTable(header: readonly string[], rows: readonly string[][]): string {
+  return [header, header.map(() => '---'), ...rows]
+    .map((row) => `| ${row.join(' | ')} |`)
+    .join('\n')
 }
