@@ -9,7 +9,7 @@ type Entry = readonly [summary: string, load: () => Promise<(cli: Cli) => Comman
  */
 export const COMMANDS: Readonly<Record<string, Entry>> = {
   demo: [
-    'Play admission scenarios on this machine',
+    'Run admission scenarios on this machine',
     async () => (await import('./commands/demo/command.ts')).demoCommand,
   ],
   init: [
@@ -86,7 +86,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await import('./commands/doctor/command.ts')).doctorCommand,
   ],
   tokens: [
-    "Make, rotate and revoke a cluster's token",
+    "Create, rotate and revoke a cluster's token",
     async () => (await import('./commands/tokens/command.ts')).tokensCommand,
   ],
   trust: [

@@ -100,5 +100,5 @@ Examples:
   $ countersign tokens new --cluster prod-eu
 
 'countersign COMMAND --help' has the options of a command.
-Exit codes: 0 fine, 1 the verdict says no, 2 bad input or usage.
+Exit codes: 0 success, 1 denied or check failed, 2 bad input or usage.
 `

@@ -48,7 +48,7 @@ export function settleConfig(command: Command, env: Io['env']): string | undefin
   if (found === undefined) {
     if (need !== 'required') return undefined
     throw badInput(
-      `there is no countersign.yaml or infra/countersign.yaml here or above: name the config with --config or ${VARIABLE}, or \`countersign init\` makes one`,
+      `no countersign.yaml or infra/countersign.yaml found in this folder or its parents: use --config or ${VARIABLE}, or create one with \`countersign init\``,
     )
   }
   const { file, folder, shadowed } = found

@@ -59,9 +59,9 @@ async function helperLogin(
   const { code, output } = await ask(program, server, { env, signal })
   if (code !== 0 && output.trim() === NOT_FOUND) return undefined
   if (code === 'ENOENT') throw failed('is not on the PATH')
-  if (code !== 0) throw failed(code ? `failed (${code}); run it to see why` : 'did not end in time')
+  if (code !== 0) throw failed(code ? `failed (${code}); run it to see why` : 'timed out')
   const answer = jsonIn(output)
-  if (!isJsonObject(answer)) throw failed('answered without a login')
+  if (!isJsonObject(answer)) throw failed('returned no credentials')
   const [username, secret] = [dig(answer, 'Username'), dig(answer, 'Secret')]
   if (typeof username !== 'string' || typeof secret !== 'string' || secret === '') return undefined
   return username === '<token>'

@@ -18,7 +18,7 @@ export function chainFlags() {
       '--kubernetes <version>',
       'version of the API server (default: that of the config, or 1.34)',
     ),
-    namespace: new Option('-n, --namespace <name>', 'for objects that name none'),
+    namespace: new Option('-n, --namespace <name>', 'for objects without a namespace'),
     group: repeatable('--group <name>', 'a group of that user'),
     old: repeatable('--old <path>', 'the stored version, updated as by kubectl apply'),
     controllers: new Option('--no-controllers', 'do not follow a workload down to its Pod'),

@@ -30,7 +30,7 @@ export async function explainListening<T>(
     const host = `${flags.host} ${options.host}: not an address of this machine`
     const messages: Record<string, string> = {
       EADDRINUSE: port('is in use'),
-      EACCES: port('is not ours to take'),
+      EACCES: port('cannot be used (permission denied)'),
       EADDRNOTAVAIL: host,
       EAFNOSUPPORT: host,
       ENOTFOUND: host,

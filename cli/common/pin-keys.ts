@@ -30,7 +30,7 @@ export async function pinKeys(
 ): Promise<Deployment> {
   if (config.kms.verifyRemotely === true) {
     const message =
-      '--pin-keys: kms.verifyRemotely has KMS asked about every signature; unset one of them'
+      '--pin-keys: cannot be used with kms.verifyRemotely, which calls KMS for every signature; unset one of them'
     throw new AdmissionError('CONFIG_INVALID', message)
   }
   const ofBundles = config.policyBundle?.key

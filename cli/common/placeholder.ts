@@ -22,7 +22,7 @@ export function placeholderNotes(
         : `clusters[${config.clusters.indexOf(cluster)}].webhooks.endpoint`
     notes.set(
       path,
-      `${host} is a placeholder, and webhooks that call it block Pods: set it to where the functions are before you register them`,
+      `${host} is a placeholder, and webhooks that call it block Pods: set it to the URL of the functions before you register the webhooks`,
     )
   }
   return [...notes].map(([path, message]) => ({ path, message }))

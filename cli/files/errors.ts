@@ -1,4 +1,4 @@
-/** `1 fault`, `2 faults`. */
+/** `1 error`, `2 errors`. */
 export function countErrors({ length }: readonly unknown[]): string {
-  return length === 1 ? '1 fault' : `${length} faults`
+  return length === 1 ? '1 error' : `${length} errors`
 }

@@ -25,8 +25,8 @@ const TAB = 'a tab indents this line: use spaces'
 
 /** Replacements for parser messages that are written for programmers. */
 const FIXES: { readonly [Code in YAMLParseError['code']]?: string } = {
-  DUPLICATE_KEY: 'this key stands here twice: keep one',
-  MULTIPLE_DOCS: 'a second document begins here: a config is one',
+  DUPLICATE_KEY: 'duplicate key: remove one of them',
+  MULTIPLE_DOCS: 'a second document begins here: a config must be a single document',
   TAB_AS_INDENT: TAB,
 }
 
@@ -42,7 +42,7 @@ function yamlErrors(document: Document, text: string): YamlSyntaxError[] {
   visit(document, {
     Alias: (_, alias) => {
       if (isAlias(alias) && alias.resolve(document) === undefined) {
-        const message = 'there is no anchor of this name above'
+        const message = 'this alias has no anchor before it'
         errors.push({ offset: alias.range?.[0] ?? 0, message })
       }
     },

@@ -60,7 +60,7 @@ export function expectSuccess(response: GuardedResponse, doing: string): void {
   if (status >= 200 && status < 300) return
   const said = `could not ${doing}: the registry answered ${status}${errorCodeOf(response)}`
   if (status !== 401 && status !== 403) throw new AdmissionError('REGISTRY_RESPONSE_INVALID', said)
-  throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${said}; log in with the right to push`)
+  throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${said}; log in with push permission`)
 }
 
 function connect(target: PushTarget): Connection {

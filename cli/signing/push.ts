@@ -30,7 +30,7 @@ export async function pushBlob(
   expectSuccess(started, 'start a blob upload')
   const location = started.headers.get('location')
   if (!location || !URL.canParse(location, started.url.href)) {
-    const message = 'could not start a blob upload: the registry named no place for it'
+    const message = 'could not start a blob upload: the registry returned no upload location'
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', message)
   }
   const path = new URL(location, started.url)

@@ -84,7 +84,7 @@ export class SharedTag {
     const { list } = this.#shape
     const entries = json[list]
     if (Array.isArray(entries)) return { before: json, entries }
-    const message = `${what} holds something else than a list of ${list}, and is left as it is`
+    const message = `${what} does not contain a list of ${list}, and was not changed`
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', message)
   }
 

@@ -65,7 +65,7 @@ test.each([
   ['a folded block with deeper lines', '>-\n        true &&\n          objekt != null', 8],
 ])('a CEL fault is underlined in %s, and its link leads there', async (_, expression, line) => {
   const page = await visit(await linkTo({ cluster: policy(expression) }))
-  expect(await verdictOn(page)).toBe('1 fault in the input')
+  expect(await verdictOn(page)).toBe('1 error in the input')
   const underlined = page.locator('.cm-lintRange-error')
   expect(await underlined.allInnerTexts()).toEqual(['objekt'])
   await button(page, `Policies and webhooks, line ${line}`).click()
@@ -87,7 +87,7 @@ test('the keyboard reaches the options, passes the editors and follows a fault b
   await page.keyboard.press('ArrowLeft')
   await tabTo(page.getByLabel('Timeout'))
   await page.keyboard.type('50')
-  expect(await verdictOn(page)).toBe('1 fault in the input')
+  expect(await verdictOn(page)).toBe('1 error in the input')
   await tabTo(button(page, 'Timeout'))
   await page.keyboard.press('Enter')
   await page.keyboard.press('End')
@@ -159,7 +159,7 @@ describe('a link', () => {
 
   test('with a choice that the page does not offer is a fault', async () => {
     expect(await verdictOn(await visit(await linkTo({ operation: 'GET' })))).toBe(
-      '1 fault in the input',
+      '1 error in the input',
     )
   })
 })

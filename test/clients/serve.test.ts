@@ -39,7 +39,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
   })
   afterAll(() => workspace.close())
 
-  test('its metrics add up over workers, and promtool finds no fault in them', async () => {
+  test('its metrics add up over workers, and promtool finds no error in them', async () => {
     const server = await start('--workers=2')
     // Lines far longer than what a pipe takes in one piece.
     const images = Array.from(
@@ -321,7 +321,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     })
   })
 
-  test('systemd finds no fault in the unit, and its command serves', async () => {
+  test('systemd finds no error in the unit, and its command serves', async () => {
     const unit = serverFile('countersign.service')
     const file = workspace.write('unit/countersign.service', unit)
     expect(await workspace.run('systemd-analyze', ['verify', file])).toEqual(CLEAN)

@@ -24,11 +24,11 @@ interface LintOptions {
 export function lintCommand(cli: Cli): Command {
   return new Command('lint')
     .description(
-      'Check policies, exceptions and config: every fault with its line, and every note.',
+      'Check policies, exceptions and config: report each error and warning with its line.',
     )
     .argument('[path...]', "files and folders (default: the config's policies)")
     .addOption(configOption('optional'))
-    .option('--strict', 'warnings are faults')
+    .option('--strict', 'treat warnings as errors')
     .addOption(
       new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
     )
@@ -92,14 +92,14 @@ function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResul
     return `${place}: ${word}: ${text.replaceAll(/\s*\n\s*/g, ' ')}\n`
   })
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
-  const verdict = errors === 0 ? green('no faults') : red(counted(errors, 'fault'))
+  const verdict = errors === 0 ? green('no errors') : red(counted(errors, 'error'))
   const { files, policies } = summaryOf(result)
   const looked = `${counted(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
   return `${texts.join('')}${looked}: ${verdict}, ${counted(diagnostics.length - errors, 'warning')}\n`
 }
 
 const HELP = `
-Policies and exceptions are read as \`countersign build\` reads them, with the config's keys, logins
+Policies and exceptions are read as \`countersign build\` reads them, with the config's keys, credentials
 and trusted roots. References between the config and its policies are checked too, unless --config
 comes with other paths than its policy folder.
 
@@ -107,12 +107,12 @@ Warnings are about valid but suspicious things: gaps in what a policy covers, an
 Kyverno accepts but does not enforce, with what they do here.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
-Deployment templates and other files outside the policy folder are passed over.
+Deployment templates and other files outside the policy folder are skipped.
 
 -o yaml prints every policy that can be read with its status.autogen, the policies for Pod
 controllers that follow from it; findings go to stderr. -o sarif is for code hosts.
 
-Exit codes: 0 no faults, 1 faults (with --strict also warnings), 2 something could not be read.
+Exit codes: 0 no errors, 1 errors (with --strict also warnings), 2 something could not be read.
 
 Examples:
   $ countersign lint

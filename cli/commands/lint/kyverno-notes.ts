@@ -25,24 +25,24 @@ const POLICY_FIELDS: readonly UnenforcedField[] = [
   {
     path: ['metadata', 'annotations', 'pod-policies.kyverno.io/autogen-controllers'],
     note: always(
-      'image policies ignore this annotation, in Kyverno as here: spec.autogen.podControllers.controllers is what counts',
+      'image policies ignore this annotation, as in Kyverno: set spec.autogen.podControllers.controllers instead',
     ),
   },
   {
     path: ['spec', 'attestors', '*', 'cosign', 'keyless', 'identities', '*', 'subjectExpression'],
     note: always(
-      'Kyverno accepts this and checks nothing; here the certificate has to name what it gives, and nothing else will do',
+      'Kyverno does not enforce this field; Countersign requires the subject of the certificate to match its result',
     ),
   },
   {
     path: ['spec', 'attestors', '*', 'cosign', 'keyless', 'additionalExtensions'],
     note: always(
-      'Kyverno accepts this and checks nothing; here every one of them has to be in the certificate',
+      'Kyverno does not enforce this field; Countersign requires the certificate to have all of these extensions',
     ),
   },
   {
     path: ['spec', 'validations', '*', 'reason'],
-    note: always('no answer carries this, in Kyverno as here'),
+    note: always('this field is not included in admission responses, as in Kyverno'),
   },
 ]
 
@@ -51,20 +51,20 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   {
     path: ['spec', 'images'],
     note: always(
-      'Kyverno does not look at this for image policies and skips all of the policy; here only these images are exempt',
+      'Kyverno ignores this field for image policies and skips the whole policy; Countersign exempts only these images',
     ),
   },
   {
     path: ['spec', 'allowedValues'],
     note: always(
-      'Kyverno does not look at this for image policies and skips all of the policy; here expressions read it as exceptions.allowedValues, and the policy is evaluated',
+      'Kyverno ignores this field for image policies and skips the whole policy; Countersign evaluates the policy, with these values in exceptions.allowedValues',
     ),
   },
   {
     path: ['spec', 'reportResult'],
     note: (value) =>
       value === 'pass'
-        ? 'Kyverno reports a skip for image policies whatever this says; here it is a pass'
+        ? 'Kyverno always reports a skip for image policies; Countersign reports a pass'
         : undefined,
   },
 ]
@@ -97,7 +97,7 @@ function notesOf({ value, path }: SourceObject): { at: Path; message: string }[]
   )
   const deprecated = fields.length > 0 && version === 'v1alpha1'
   if (!deprecated) return found
-  const message = `${POLICY_GROUP}/v1alpha1 is deprecated, and ${POLICY_GROUP}/v1 means the same`
+  const message = `${POLICY_GROUP}/v1alpha1 is deprecated; use ${POLICY_GROUP}/v1, which has the same fields`
   return [{ at: [...path, 'apiVersion'], message }, ...found]
 }
 

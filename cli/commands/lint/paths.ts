@@ -14,7 +14,7 @@ import {
 } from './diagnostics.ts'
 import { isBelow, sortOut } from './sort-out.ts'
 
-const OUTSIDE = "is not deployed: it is outside of the folder that the config's policies names"
+const OUTSIDE = "is not deployed: it is outside the config's policy folder"
 
 /**
  * Lints whatever the paths hold: a config with its policies, tests, and policies by themselves.

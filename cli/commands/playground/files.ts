@@ -25,7 +25,7 @@ export async function readPanes(io: Io, files: PlaygroundFiles) {
       bytes += Buffer.byteLength(text)
       if (bytes > MAX_PLAYGROUND_BYTES)
         throw badInput(
-          `${file} does not fit: a page holds ${MAX_PLAYGROUND_BYTES / MIB} MiB of files`,
+          `${file} does not fit: a page holds at most ${MAX_PLAYGROUND_BYTES / MIB} MiB of files`,
         )
       state[pane] = state[pane] ? `${state[pane].replace(/\n$/, '')}\n---\n${text}` : text
     }

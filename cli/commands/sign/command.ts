@@ -20,7 +20,7 @@ export function signCommand(cli: Cli): Command {
     .description('Sign images with a key or keyless, in the formats of cosign.')
     .argument('<image...>', 'image references; a digest is safer than a tag, which can move')
     .addOption(repeatable('-a, --annotation <key=value>', 'signed along with the image'))
-    .option('--force', 'sign even if the key has signed this already')
+    .option('--force', 'sign even if the image is already signed with this key')
   return withSigningOptions(command)
     .addHelpText('after', `${HELP}${SIGN_EXAMPLES}`)
     .action(
@@ -38,7 +38,7 @@ export function attestCommand(cli: Cli): Command {
   const command = new PlainHttpCommand('attest')
     .description('Sign a statement about images, such as an SBOM, provenance or a scan.')
     .argument('<image...>', 'image references; a digest is safer than a tag, which can move')
-    .requiredOption('--predicate <file>', 'what the statement says; - is standard input')
+    .requiredOption('--predicate <file>', 'the predicate of the statement; - is standard input')
     .requiredOption(
       '--type <type>',
       "a predicate type, or cosign's name for one, such as slsaprovenance1, cyclonedx, spdxjson, vuln, openvex or custom",
@@ -61,8 +61,8 @@ function withConfigSource<T extends SigningOptions>(options: T, command: Command
 
 const HELP = `
 With --key, only the registry gets the signature, unless you ask for a log or name a service.
-Without --key, Sigstore's public instance publishes your identity for good, after you agree.
-Registry logins are Docker's. Each image is printed as repository@digest.
+Without --key, Sigstore's public instance records your identity permanently, after you confirm.
+Registry credentials come from Docker. Each image is printed as repository@digest.
 Exit codes: 0 done, 1 you declined to publish, 2 bad input, or a registry or service failed.
 `
 

@@ -80,7 +80,7 @@ export class Images {
       const manifestOf = async (wanted: string) => {
         const manifest = await session.manifest(repository, wanted)
         if (manifest !== undefined) return manifest
-        const message = `${reference.text}: the registry has no manifest ${wanted}`
+        const message = `${reference.text}: manifest ${wanted} not found in the registry`
         throw new AdmissionError('REGISTRY_NOT_FOUND', message)
       }
       const { descriptor } = await manifestOf(reference.digest ?? reference.tag ?? 'latest')

@@ -16,8 +16,8 @@ const BLOCK = /(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s]+)(-----END [A-Z0-9 
 /** What a text that gives no key holds instead, by a part of it. */
 const UNFIT: readonly (readonly [string, string])[] = [
   ['OPENSSH PRIVATE KEY-----', "a key in OpenSSH's format, expected PKCS #8, SEC 1 or PKCS #1"],
-  ['PRIVATE KEY-----', 'a private key that is cut short or damaged'],
-  ['PUBLIC KEY-----', 'a public key; signing takes the private one'],
+  ['PRIVATE KEY-----', 'a truncated or damaged private key'],
+  ['PUBLIC KEY-----', 'a public key; signing needs the private key'],
 ]
 
 /**
@@ -31,7 +31,7 @@ export async function openPrivateKey(
 ): Promise<KeyObject> {
   const text = withOwnLines(written)
   const [, boxed] = COSIGN_KEY.exec(text) ?? []
-  const wrongPassword = `the password does not open ${name}`
+  const wrongPassword = `wrong password for ${name}`
   if (boxed !== undefined) {
     const { salt, nonce, ciphertext, cost } = readBox(boxed, name)
     const secret = await password()

@@ -65,19 +65,19 @@ async function keyText(io: Io, key: string): Promise<string> {
   if (!key.startsWith('env://')) return readSecret(io, '--key', key)
   const text = io.env[key.slice('env://'.length)]
   if (typeof text === 'string' && text !== '') return text
-  throw badInput('the variable that --key env://NAME names is not set')
+  throw badInput('--key env://NAME: the environment variable is not set')
 }
 
 async function passwordOf(io: Io, key: string, { passwordFile }: KeyOptions): Promise<string> {
   if (passwordFile !== undefined) return readSecret(io, '--password-file', passwordFile)
   const password = io.env.COSIGN_PASSWORD ?? (await io.ask?.(`Password of ${key}: `, 'secret'))
   if (password !== undefined) return password
-  throw badInput(`${key} is encrypted: set COSIGN_PASSWORD, if only to '', or give --password-file`)
+  throw badInput(`${key} is encrypted: set COSIGN_PASSWORD (it may be empty), or use --password-file`)
 }
 
 async function keyInKms(io: Io, text: string, options: KeyOptions): Promise<KeySigner> {
   if (!text.startsWith('awskms://')) {
-    throw badInput(`${text.split(':')[0]}:// keys cannot sign here, only awskms:// and key files`)
+    throw badInput(`${text.split(':')[0]}:// keys are not supported for signing: use awskms:// or a key file`)
   }
   const reference = parseKmsReference(text)
   const named = 'keyId' in reference ? reference : undefined

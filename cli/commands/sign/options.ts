@@ -69,8 +69,8 @@ export function withSigningOptions(command: Command): Command {
       "write there, not to the image's repository (default: $COSIGN_REPOSITORY)",
     ),
     plainHttpOption(),
-    configOption('optional', 'the config whose registries.plainHttp also counts'),
-    repeatable('--token-host <host>', "another host that may get the registry's login"),
+    configOption('optional', 'the config to read registries.plainHttp from'),
+    repeatable('--token-host <host>', "another host that may receive the registry's credentials"),
     formatOption(),
     // Refused with what to use instead.
     new Option('--password <secret>').hideHelp(),
@@ -95,8 +95,8 @@ export function withSigningOptions(command: Command): Command {
     ),
     keyless('--oidc-issuer <url>', 'where the browser logs in (default: that of the instance)'),
     keyless('--oidc-client-id <id>', 'the client at that issuer (default: sigstore)'),
-    keyless('--oidc-client-secret-file <file>', 'its secret, if it has one'),
-    keyless('--oidc-redirect-url <url>', 'its loopback URL (default: any free port of localhost)'),
+    keyless('--oidc-client-secret-file <file>', 'the OIDC client secret, if any'),
+    keyless('--oidc-redirect-url <url>', 'the loopback redirect URL (default: any free port of localhost)'),
   ]
   const services = [
     new Option('--tlog-upload', 'record the signature in a log (default for keyless only)'),
@@ -105,15 +105,15 @@ export function withSigningOptions(command: Command): Command {
     new Option('--signing-config <file>', 'the services of a Sigstore instance').conflicts(URLS),
     new Option(
       '--mirror <url>',
-      'or its TUF repository (default: $TUF_MIRROR, or public-good)',
+      'the TUF repository of a Sigstore instance (default: $TUF_MIRROR, or public-good)',
     ).conflicts([...URLS, 'signingConfig']),
     new Option(
       '--root <file>',
       'the TUF root of that repository (default: $TUF_ROOT_JSON)',
     ).conflicts([...URLS, 'signingConfig']),
-    keyless('--fulcio-url <url>', 'or its certificate authority,'),
-    new Option('--rekor-url <url>', 'its transparency log'),
-    new Option('--timestamp-server-url <url>', 'and its RFC 3161 timestamp authority'),
+    keyless('--fulcio-url <url>', 'the Fulcio certificate authority'),
+    new Option('--rekor-url <url>', 'the Rekor transparency log'),
+    new Option('--timestamp-server-url <url>', 'the RFC 3161 timestamp authority'),
     new Option('--rekor-version <version>', 'API of --rekor-url (default: 1)').choices(['1', '2']),
     new Option(
       '--trusted-root <file>',

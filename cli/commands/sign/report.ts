@@ -79,7 +79,7 @@ export class SigningReport {
 
 /** Says what an error of the registry calls for, as the end of its message. */
 export function hintOf(reason: string): string {
-  if (reason.includes('its token service is at')) return '; this command takes it as --token-host'
+  if (reason.includes('its token service is at')) return '; allow that host with --token-host'
   if (reason.endsWith('there is no credential for it')) return '; log in with docker login'
   return plainHttpHint(reason)
 }

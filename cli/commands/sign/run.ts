@@ -79,7 +79,7 @@ async function signAll(
 
   await signEach(open, sign, report, io.signal)
   if (report.has('signed') && !isWitnessed(plan.instance)) {
-    io.err('  in no transparency log, so a policy needs ctlog.insecureIgnoreTlog\n')
+    io.err('  not recorded in a transparency log, so policies need ctlog.insecureIgnoreTlog\n')
   }
   report.print(resolved, options)
   return report.has('failed') ? 2 : 0

@@ -28,5 +28,5 @@ export function refuseSecretArguments({ password, identityToken, key }: SigningO
     identityToken !== undefined && 'set SIGSTORE_ID_TOKEN or give --identity-token-file',
     key?.includes('-----BEGIN') && 'give --key a file, or env://NAME',
   ].find(Boolean)
-  if (instead) throw badInput(`secrets are not taken as arguments: ${instead}`)
+  if (instead) throw badInput(`secrets must not be passed as arguments: ${instead}`)
 }

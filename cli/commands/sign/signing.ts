@@ -84,7 +84,7 @@ function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
   if (!instance.logs.some(({ version }) => version === 1)) return
   if (key.hash !== 'sha256') {
     throw badInput(
-      `Rekor v1 takes no ${key.name} key from KMS: use Rekor v2, or a P-256 or RSA key`,
+      `Rekor v1 does not support ${key.name} keys from KMS: use Rekor v2, or a P-256 or RSA key`,
     )
   }
   if (layout === 'tag' && claim.command === 'sign' && !/^(ECDSA P-256|RSA )/.test(key.name)) {

@@ -38,7 +38,7 @@ export function testCommand(cli: Cli): Command {
     .description('Run Kyverno policy tests (kyverno-test.yaml) of image policies.')
     .argument('[path...]', 'folders with tests, or test files (default: .)')
     .addOption(configOption('optional'))
-    .option('--file-name <name>', 'what test files are called', TEST_FILE)
+    .option('--file-name <name>', 'the name of test files', TEST_FILE)
     .option(
       '--registry <folder>',
       'OCI layouts in place of registries: <folder>/<host>/<repository>',
@@ -48,7 +48,7 @@ export function testCommand(cli: Cli): Command {
     .option('--pin', 'pin images first, as the mutating webhook does in a cluster')
     .option(
       '--strict',
-      'an expected pass or skip is wrong if the policy does not match the resource',
+      'fail an expected pass or skip if the policy does not match the resource',
     )
     .option('--plain-http <host...>', 'registries to reach without TLS')
     .addOption(
@@ -142,7 +142,7 @@ function rendered(io: Io, output: TestOptions['output'], tests: readonly TestRun
 const HELP = `
 Every folder below the paths that holds a kyverno-test.yaml is one test: its policies and exceptions
 are evaluated on its resources as the validating webhook would when they are created, and each of
-its results is compared with what came out. Results of other kinds of policies are left out.
+its results is compared with the actual one. Results of other kinds of policies are left out.
 
 Tags are not pinned without --pin, so a policy with verifyDigest denies them. A result also fails if
 it names a policy or resource that the test lacks, and a test fails if it has no result for an image
@@ -157,7 +157,7 @@ Beside kyverno-test.yaml, which Kyverno has to read as well, there may be a coun
 Put an image with its signatures and attestations into a layout with --record, cosign save, or oras
 copy -r --to-oci-layout. A repository that has a layout is never fetched from its registry.
 
-Exit codes: 0 everything as expected, 1 something is not, or nothing was tested, 2 bad input.
+Exit codes: 0 all tests passed, 1 a test failed or nothing was tested, 2 bad input.
 
 Examples:
   $ countersign test policies/tests

@@ -200,8 +200,8 @@ export async function readTest(file: string): Promise<TestDocument> {
 function timeOf(written: string, file: string): number {
   const at = Date.parse(written)
   if (!Number.isNaN(at)) return at
-  const errors = [{ path: file, message: `now: ${JSON.stringify(written)} is no time` }]
-  throw new CommandError(`${file}: 1 fault`, { errors })
+  const errors = [{ path: file, message: `now: ${JSON.stringify(written)} is not a valid time` }]
+  throw new CommandError(`${file}: 1 error`, { errors })
 }
 
 /** Reads a single-document file and validates it against a shape. */
@@ -218,7 +218,7 @@ export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
     toDiagnostic({ code: 'POLICY_INVALID', file, ...place, path: '', message })
   if (syntax.length > 0) throw refusal(syntax.map(placed))
   if (document === undefined || more.length > 0) {
-    throw new CommandError(`${file} has to hold one document`)
+    throw new CommandError(`${file} must contain exactly one document`)
   }
   const errors = new Diagnostics()
   const value = shape(document.value, [], errors)

@@ -65,5 +65,5 @@ export class TestEngine {
 /** The per-policy results. Throws `INTERNAL` if the request itself failed, so there are none. */
 function appliedIn({ applied, status }: EngineDecision): Verdicts {
   if (applied !== undefined) return applied()
-  throw new AdmissionError('INTERNAL', status?.message ?? 'the policies gave no answer')
+  throw new AdmissionError('INTERNAL', status?.message ?? 'the policies returned no result')
 }

@@ -103,7 +103,7 @@ export async function readInputs(test: TestDocument, warn: Warn): Promise<Inputs
 async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
   const files = await readPolicyFiles(where, ({ file }) =>
     warn(
-      `${file} brings no resource: it is empty, or its name does not end in .yaml, .yml or .json`,
+      `${file} has no resources: it is empty, or its name does not end in .yaml, .yml or .json`,
     ),
   )
   return files.flatMap(({ file, text: content }) =>
@@ -112,7 +112,7 @@ async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
         isJsonObject(value) && getOwn(value, 'kind') === 'List' ? getOwn(value, 'items') : undefined
       return (Array.isArray(items) ? items : [value]).map((each) => {
         if (isJsonObject(each)) return each
-        throw new CommandError(`${file} holds something that is no object`)
+        throw new CommandError(`${file} contains a document that is not an object`)
       })
     }),
   )
@@ -122,7 +122,7 @@ async function readPayload(file: string): Promise<{ name: string; value: JsonObj
   const { text: content } = await readText(file, 'CONFIG_INVALID')
   const [value, ...more] = documentsOf(file, content)
   if (isJsonObject(value) && more.length === 0) return { name: path.basename(file), value }
-  throw new CommandError(`${file} has to hold one JSON object`)
+  throw new CommandError(`${file} must contain exactly one JSON object`)
 }
 
 function documentsOf(file: string, content: string): JsonValue[] {
@@ -155,5 +155,5 @@ function namespacesOf({
 function asObject(value: unknown): JsonObject {
   // Read from YAML or made above, so it is JSON.
   if (isJsonObject(value as JsonValue)) return value as JsonObject
-  throw new CommandError('an object of the cluster is none')
+  throw new CommandError('every cluster resource must be an object')
 }

@@ -64,14 +64,14 @@ export function rowsOf(result: ExpectedResult, evaluation: TestEvaluation): Row[
   if (keys.length === 0) {
     return [
       nothing(
-        `no image policy of the test is named ${result.policy}; it has ${evaluation.keys.join(', ') || 'none'}`,
+        `the test has no image policy named ${result.policy}; it has ${evaluation.keys.join(', ') || 'none'}`,
       ),
     ]
   }
   const wanted = selectorsOf(result)
   const rows = wanted.flatMap(({ text, matches }) => {
     const found = evaluation.judged.filter(matches)
-    if (found.length === 0) return [nothing(`no resource of the test is ${text}`, text)]
+    if (found.length === 0) return [nothing(`the test has no resource ${text}`, text)]
     return keys.flatMap((key) => found.map((each) => rowOf(key, each, expected, evaluation)))
   })
   return rows.length > 0 ? rows : [nothing('the test has no resources')]
@@ -87,7 +87,7 @@ function rowOf(
   const verdict = judged.verdicts.find(({ policy }) => policy === key)
   if (verdict === undefined) {
     const ok = !strict && (expected === 'pass' || expected === 'skip')
-    return { ...about, got: 'excluded', ok, message: 'the policy is not about this resource' }
+    return { ...about, got: 'excluded', ok, message: 'the policy does not match this resource' }
   }
   const got = verdict.status === 'fail' && unscored.has(key) ? 'warn' : verdict.status
   return { ...about, got, ok: got === expected, message: verdict.message }

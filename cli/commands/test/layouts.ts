@@ -63,7 +63,7 @@ export function layoutOf(folder: string, url: URL): string | undefined {
 export function layoutRoot(folder: string, host: string, repository: string): string {
   const root = path.resolve(folder, host === HUB_API ? HUB : host.replace(':', '_'), repository)
   if (root.startsWith(path.resolve(folder) + path.sep)) return root
-  throw new CommandError(`${repository} is no name of a repository`)
+  throw new CommandError(`${repository} is not a valid repository name`)
 }
 
 /** Serves registry requests from one OCI image layout. */
@@ -148,7 +148,7 @@ class Layout {
 async function readLayout(root: string): Promise<Layout> {
   const index = parsed(await readFile(path.join(root, 'index.json')))
   if (Array.isArray(index?.manifests)) return new Layout(root, index.manifests)
-  throw new CommandError(`${path.join(root, 'index.json')} is no index of an OCI layout`)
+  throw new CommandError(`${path.join(root, 'index.json')} is not a valid OCI layout index`)
 }
 
 /**

@@ -121,7 +121,7 @@ export async function projectClients(
   const hasOwnLogins = !isConfigured || missing.length > 0
   const clients = await liveFor({ ...options, hasOwnLogins, plainHttp: [], now: Date.now })
   if (missing.length === 0) return clients
-  const note = `${missing.join(', ')} not set: registries are asked with your Docker logins`
+  const note = `${missing.join(', ')} not set: using your Docker credentials for registries`
   return { ...clients, notes: [note, ...clients.notes] }
 }
 
@@ -139,10 +139,10 @@ const ANONYMOUS = { credentials: async () => undefined, notes: [] }
 
 /** The fetch of `--offline`, which always fails. */
 export const NO_FETCH: FetchPort = async (url) => {
-  throw new AdmissionError('REGISTRY_UNREACHABLE', `offline: ${new URL(url).host} is not asked`)
+  throw new AdmissionError('REGISTRY_UNREACHABLE', `offline: cannot contact ${new URL(url).host}`)
 }
 
 const refuse = async (): Promise<never> => {
-  throw new AdmissionError('KMS_UNAVAILABLE', 'offline: no key service is asked')
+  throw new AdmissionError('KMS_UNAVAILABLE', 'offline: cannot contact a key service')
 }
 const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }

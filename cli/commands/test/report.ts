@@ -63,7 +63,7 @@ function totalText(io: Io, tests: readonly TestRun[]): string {
   const { green, red } = io.colors
   const { passed, failed, excluded, errors, skipped } = totalsOf(tests)
   const without =
-    excluded > 0 ? ` (${excluded} only because the policy is not about the resource)` : ''
+    excluded > 0 ? ` (${excluded} only because the policy does not match the resource)` : ''
   const parts = [
     green(`${passed} passed`) + without,
     failed > 0 ? red(`${failed} failed`) : '0 failed',

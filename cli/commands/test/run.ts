@@ -89,7 +89,7 @@ async function rowsOfTest(
   const rows = ours.flatMap((result) => rowsOf(result, evaluation))
   if (rows.length > 0 || (others > 0 && policies.length === 0)) return { rows, others }
   const error =
-    'the test expects nothing of any image policy, so that it would pass whatever they do'
+    'the test has no expected result for an image policy, so it could never fail'
   return { rows, others, error }
 }
 

@@ -147,7 +147,7 @@ async function readable(refreshed: Refreshed): Promise<Refreshed> {
     return refreshed
   } catch (thrown) {
     const reason = toAdmissionError(thrown, 'reading it').message
-    return { status: 'refused', reason: `what it publishes is not usable here: ${reason}` }
+    return { status: 'refused', reason: `the published trusted root cannot be loaded: ${reason}` }
   }
 }
 
@@ -158,7 +158,7 @@ async function rootOf({ mirror, file, root }: Target): Promise<Uint8Array> {
   if (root !== undefined) {
     const bytes = await readBytesIfThere(root)
     if (bytes !== undefined && stateOf(bytes, 'root') !== undefined) return bytes
-    const found = bytes === undefined ? 'there is no such file' : 'it is no TUF root'
+    const found = bytes === undefined ? 'there is no such file' : 'it is not a TUF root'
     throw new CommandError(`root ${root}: ${found}`)
   }
   if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
@@ -236,14 +236,14 @@ function authoritiesIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] 
 }
 
 const HELP = `
-The functions never ask a TUF repository: a trusted root is part of what \`countersign build\` makes.
-Beside trusted_root.json the metadata it came with is kept in trusted_root.tuf; commit both. A later
+The functions never contact a TUF repository: \`countersign build\` embeds the trusted roots.
+The TUF metadata of trusted_root.json is stored next to it in trusted_root.tuf; commit both. A later
 refresh refuses a repository that is older. Nothing is written unless everything verifies.
 
 Exit codes: 0 unchanged or updated, 1 the repository does not verify, has expired or does not answer
 (with --check also: the file is outdated, missing, or expires soon), 2 bad input.
 
-GitHub's repository, which vouches for attestations of private repositories, is in no package: its
+GitHub's repository, which vouches for attestations of private repositories, is not bundled: its
 first root.json is in the source of GitHub's own command line, below
 pkg/cmd/attestation/verification/embed.
 

@@ -205,7 +205,7 @@ function isRetryable(reply: HookReply): boolean {
 /** Parses a response. `kind` and `apiVersion` must match if present; a missing status denies. */
 function readAnswer(body: string): ReviewStatus {
   const answer = parseJson(body)
-  if (!isJsonObject(answer)) throw new TypeError('the answer is no object')
+  if (!isJsonObject(answer)) throw new TypeError('the response is not an object')
   const wanted = { kind: 'ImageReview', apiVersion: 'imagepolicy.k8s.io/v1alpha1' }
   for (const [name, expected] of Object.entries(wanted)) {
     const found = getOwn(answer, name) ?? expected

@@ -143,7 +143,7 @@ async function misbehave(operation: string, state: State): Promise<boolean> {
       }
       return false
     case 'error':
-      if (error.times-- > 0) throw new KmsError(error.type, 'an injected fault')
+      if (error.times-- > 0) throw new KmsError(error.type, 'an injected failure')
       return false
   }
 }

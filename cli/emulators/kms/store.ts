@@ -285,5 +285,5 @@ export function privateKeyOf({ material, arn }: LocalKey): KeyObject {
 /** HMAC-SHA-256 under a MAC key. */
 export function macOf({ material, arn }: LocalKey, message: Uint8Array): Buffer {
   if (material.kind === 'mac') return createHmac('sha256', material.secret).update(message).digest()
-  throw new KmsError('UnsupportedOperationException', `${arn} is no MAC key.`)
+  throw new KmsError('UnsupportedOperationException', `${arn} is not a MAC key.`)
 }

@@ -36,7 +36,7 @@ export function outcomeOf(result: PlaygroundResult): PlaygroundOutcome {
   ].slice(0, MAX_SHOWN_ITEMS)
   if (errors.length > 0) {
     const list = renderList('notes', errors, findingView)
-    return { ...withoutVerdict(`${counted(errors.length, 'fault')} in the input`, list), findings }
+    return { ...withoutVerdict(`${counted(errors.length, 'error')} in the input`, list), findings }
   }
   if (simulations.length === 0) {
     const advice = html`<p>Paste a manifest into <b>Object</b>, or choose an example.</p>`

@@ -123,7 +123,7 @@ function sectionsOf(simulation: Simulation, placeView: PlaceView): Markup {
   return html`
     ${card('Warnings', 'as the client gets them', renderList('notes warned', result.warnings, String))}
     ${card('Timeline', 'open a step for its reasons and changes', timelineView(result, placeView))}
-    ${card('Assumptions', 'where the input is silent', renderList('notes unknown', result.assumptions, String))}
+    ${card('Assumptions', 'about what the input does not specify', renderList('notes unknown', result.assumptions, String))}
     ${objectCard(simulation)}
     ${card('Audit annotations', `${annotations.length}`, renderList('boxes', annotations, annotationView), false)}`
 }

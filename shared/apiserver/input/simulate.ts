@@ -31,7 +31,7 @@ function unrelatedOld({ old = [], manifests, namespace }: SimulationInput): Inpu
   const submitted = new Set(manifests.map(identity))
   if (old.some((each) => submitted.has(identity(each)))) return []
   return old.slice(0, 1).map(({ object, locate }) => ({
-    message: `nothing that is submitted has the kind, namespace and name of the old ${stringAt(object, 'kind')} ${JSON.stringify(nameOf(object))}`,
+    message: `no submitted object has the kind, namespace and name of the old ${stringAt(object, 'kind')} ${JSON.stringify(nameOf(object))}`,
     place: locate?.('metadata.name'),
   }))
 }

@@ -157,7 +157,7 @@ function skipOrphan(binding: PolicyBinding, context: ChainContext): Settled {
   const missing = `there is no policy "${binding.policyName}"`
   if (!context.cluster.isComplete) {
     context.assume(
-      `${missing}, which binding ${binding.name} names; give it if the cluster has one`,
+      `${missing}, which binding ${binding.name} names; add it to the input if the cluster has one`,
     )
   }
   return skipped(bindingLabel(binding), `${missing}, so the binding has no effect`)

@@ -57,7 +57,7 @@ export async function callHook(
 
 const OUT_OF_TIME: Ending = {
   outcome: 'failed',
-  reason: 'the whole request ran out of time during this call, which no failurePolicy forgives',
+  reason: 'the whole request ran out of time during this call, and failurePolicy does not apply',
 }
 
 async function ask(

@@ -115,7 +115,7 @@ export class MutatingWebhooks {
     } catch (refusal) {
       if (!(refusal instanceof StatusError)) throw refusal
       const cause = refusal.message.replace('Internal error occurred: ', '')
-      const reason = `its patch cannot be applied, which no failurePolicy forgives: ${cause}`
+      const reason = `its patch cannot be applied, and failurePolicy does not apply: ${cause}`
       return { isMutated, refusal, step: { outcome: 'failed', reason } }
     }
   }
@@ -129,9 +129,9 @@ function nothingToPatch({ name }: Hook): StatusError {
 
 function patchReason(hasChanges: boolean, isDifferent: boolean, isMutated: boolean): string {
   if (hasChanges) return 'allowed with a patch'
-  if (isDifferent) return 'defaults undo its patch, which still counts as a change'
+  if (isDifferent) return 'defaults undo its patch, but the API server still treats it as a change'
   return isMutated
-    ? 'its patch has no effect, but the first patch of a built-in object always counts as a change'
+    ? 'its patch has no effect, but the first patch of a built-in object is always treated as a change'
     : 'its patch has no effect'
 }
 

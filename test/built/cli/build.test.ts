@@ -33,8 +33,8 @@ test('build says in which order to deploy and to apply webhooks', async () => {
 
 describe('build --out', () => {
   test.each([
-    { name: 'that is a file', out: 'file', reason: /there is a file|a part of it is a file/ },
-    { name: 'below a file', out: 'file/below', reason: /a part of it is a file/ },
+    { name: 'that is a file', out: 'file', reason: /there is a file|a parent in the path is not a folder/ },
+    { name: 'below a file', out: 'file/below', reason: /a parent in the path is not a folder/ },
     { name: 'with a name that is too long', out: 'x'.repeat(300), reason: /the name is too long/ },
   ])('$name is bad input, and said so', async ({ out, reason }) => {
     const config = path.join(folder, 'countersign.yaml')
@@ -134,7 +134,7 @@ test('what config and policies say against each other is told once, with its pla
   const { code, err } = await countersign(['build', '--config', config])
   expect(code).toBe(2)
   const [first, second, ...rest] = err.split('\n')
-  expect(first).toMatch(/^countersign build: .*countersign\.yaml: 1 fault$/)
+  expect(first).toMatch(/^countersign build: .*countersign\.yaml: 1 error$/)
   expect(second).toMatch(
     /^ {2}.*countersign\.yaml:\d+:\d+ {2}clusters\[0\]: policy signed-images .* needs namespaceObject in /,
   )
@@ -149,7 +149,7 @@ test('faults of the config and of the policies are told at once, and nothing is 
   const out = path.join(folder, 'out')
   const { code, err } = await countersign(['build', '--config', config, '--out', out])
   const [first, ...errors] = err.trimEnd().split('\n')
-  expect([code, first]).toEqual([2, `countersign build: ${config} and its policies: 3 faults`])
+  expect([code, first]).toEqual([2, `countersign build: ${config} and its policies: 3 errors`])
   expect(errors).toEqual([
     expect.stringMatching(
       /countersign\.yaml:\d+:\d+ {2}endpont: unknown key; did you mean "endpoint"/,

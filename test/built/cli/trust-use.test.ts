@@ -168,7 +168,7 @@ describe('build with the trusted root of a mirror', () => {
     expect({ code, err }).toEqual({
       code: 2,
       err: expect.stringMatching(
-        /^countersign build: \S+countersign\.yaml: 1 fault\n {2}\S+countersign\.yaml:7:18 {2}trust\[0\]\.trustedRoot: no file \S+own\.json; `countersign trust --mirror \S+ --root \S+root\.json --out \S+own\.json` writes it\n$/,
+        /^countersign build: \S+countersign\.yaml: 1 error\n {2}\S+countersign\.yaml:7:18 {2}trust\[0\]\.trustedRoot: no file \S+own\.json; `countersign trust --mirror \S+ --root \S+root\.json --out \S+own\.json` writes it\n$/,
       ),
     })
   })

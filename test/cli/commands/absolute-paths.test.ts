@@ -42,8 +42,8 @@ function project(policies = 'elsewhere/policies') {
 const CONFIG = '--config @project/countersign.yaml'
 
 test.each([
-  [`lint ${CONFIG}`, '1 policy: no faults'],
-  ['lint @project', '1 policy: no faults'],
+  [`lint ${CONFIG}`, '1 policy: no errors'],
+  ['lint @project', '1 policy: no errors'],
   [`webhooks ${CONFIG} --cluster prod --token-placeholder`, 'caBundle:'],
   [`scan @map.yaml ${CONFIG}`, '1 policy'],
   [`simulate -f @map.yaml ${CONFIG}`, 'ConfigMap'],

@@ -336,7 +336,7 @@ int, cost 2, variables 0
     const { code, out, err } = await cel(['1', '--object', `$/${file}`])
     expect({ code, out }).toEqual({ code: 2, out: '' })
     const name = path.join(folder, file)
-    expect(err).toContain(`countersign cel: ${name}: 1 fault\n  ${name}:${place}  `)
+    expect(err).toContain(`countersign cel: ${name}: 1 error\n  ${name}:${place}  `)
   })
 })
 

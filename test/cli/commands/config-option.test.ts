@@ -17,7 +17,7 @@ function enter(files: Files, at: string) {
 const BROKEN = 'clusters: 5\n'
 const broken = (...names: string[]) => Object.fromEntries(names.map((name) => [name, BROKEN]))
 const TOKENS = ['tokens', 'new', '--cluster', 'a']
-const NONE = 'there is no countersign.yaml or infra/countersign.yaml here or above'
+const NONE = 'no countersign.yaml or infra/countersign.yaml found in this folder or its parents'
 
 test.each<[string, string[], string, string, string?]>([
   ['the one here', ['countersign.yaml'], '.', 'countersign.yaml'],

@@ -251,7 +251,7 @@ describe('dev', () => {
     await said(/^reloaded: names$/m)
     expect([await submit('alpha'), await submit('beta')]).toEqual(['', denial('beta')])
     await writeFile(file, policy('gamma').replace('!=', '!!'))
-    await said(/^not reloaded, the last good policies stay: .*policies: 1 fault$/m)
+    await said(/^not reloaded, the last good policies stay: .*policies: 1 error$/m)
     expect(output).toMatch(/^ {2}\S+names\.yaml:\d+:\d+ {2}spec\.validations\[0\]\.expression: /m)
     expect([await submit('gamma'), await submit('beta')]).toEqual(['', denial('beta')])
   })
@@ -266,7 +266,7 @@ describe('dev', () => {
     await writeFile(path.join(folder, 'countersign.yaml'), CONFIG + entry)
     await start()
     await writeFile(file, '{}')
-    await said(/^not reloaded, the last good policies stay: .*countersign\.yaml: 1 fault$/m)
+    await said(/^not reloaded, the last good policies stay: .*countersign\.yaml: 1 error$/m)
     expect(output).toMatch(
       /^ {2}\S+countersign\.yaml:8:\d+ {2}trust\[0\]\.trustedRoot: trusted root: /m,
     )
@@ -356,7 +356,7 @@ describe('dev', () => {
     ended = Promise.resolve(0)
     const config = path.join(folder, 'countersign.yaml')
     for (const [state, reason] of [
-      [path.join(config, 'state'), 'a part of it is a file'],
+      [path.join(config, 'state'), 'a parent in the path is not a folder'],
       [config, 'there is a file of this name'],
       [path.join(folder, 'new', 'x'.repeat(300)), 'the name is too long'],
     ]) {

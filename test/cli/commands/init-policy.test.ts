@@ -81,7 +81,7 @@ describe('the policy of init, set to Deny', () => {
       return (await run('lint --config @config')).said
     }
     expect(await lint()).toContain('image volumes are not checked')
-    expect(await lint({ policies: ['reviewed'] })).toContain('no faults, 0 warnings')
+    expect(await lint({ policies: ['reviewed'] })).toContain('no errors, 0 warnings')
     expect(await lint(true)).toMatch(
       /signed-images .* needs object\.spec\.volumes .* no ImageReview carries/,
     )

@@ -158,7 +158,7 @@ describe('init', () => {
     const where = path.join(folder, 'file/below')
     expect([code, err]).toEqual([
       2,
-      `countersign init: cannot write to ${where}: a part of it is a file\n`,
+      `countersign init: cannot write to ${where}: a parent in the path is not a folder\n`,
     ])
   })
 

@@ -11,12 +11,12 @@ import {
   TEST,
 } from './saved-project.ts'
 
-const CLEAN = '1 file, 1 policy: no faults, 0 warnings\n'
+const CLEAN = '1 file, 1 policy: no errors, 0 warnings\n'
 const TESTS = { 'tests/kyverno-test.yaml': TEST, 'tests/pod.yaml': POD }
 const lint = async (files: SavedFiles, paths = '@') => (await saved(files)).run(`lint ${paths}`)
 
 describe('lint of a folder', () => {
-  test('finds no fault in what init writes', async () => {
+  test('finds no error in what init writes', async () => {
     const { run } = await saved({})
     expect((await run('init @ --key --endpoint https://admission.shop.internal')).code).toBe(0)
     expect(await run('lint @')).toEqual({ code: 0, out: CLEAN, err: '' })
@@ -93,12 +93,12 @@ describe('lint of a folder', () => {
   ])('warns once that %s %s', async (name, says) => {
     const { code, out } = await lint({ ...PROJECT, [name]: SECOND })
     expect(code).toBe(0)
-    expect(out).toMatch(new RegExp(`^@/${name}: warning: ${says}.*\n.*no faults, 1 warning\n$`))
+    expect(out).toMatch(new RegExp(`^@/${name}: warning: ${says}.*\n.*no errors, 1 warning\n$`))
   })
 
   test('lets a test have its own policy of the same name', async () => {
     const { out } = await lint({ ...PROJECT, ...TESTS, 'tests/draft.yaml': POLICY })
-    expect(out).toBe('2 files, 1 policy: no faults, 0 warnings\n')
+    expect(out).toBe('2 files, 1 policy: no errors, 0 warnings\n')
   })
 
   test.each([
@@ -135,7 +135,7 @@ describe('lint inside the policy folder', () => {
   ])('%s reports the fault of the config once: %#', async (line, config, says) => {
     const { code, out } = await inside(config, line)
     expect(out).toContain(`../countersign.yaml:${says}`)
-    expect([code, out]).toEqual([1, expect.stringContaining('1 file, 1 policy: 1 fault,')])
+    expect([code, out]).toEqual([1, expect.stringContaining('1 file, 1 policy: 1 error,')])
   })
 
   test.each([

@@ -53,7 +53,7 @@ describe('countersign lint', () => {
   test('says that there is nothing to say', async () => {
     expect(await lint({ 'a.yaml': policy() })).toEqual({
       code: 0,
-      out: '1 file, 1 policy: no faults, 0 warnings\n',
+      out: '1 file, 1 policy: no errors, 0 warnings\n',
       err: '',
     })
   })
@@ -74,19 +74,19 @@ describe('countersign lint', () => {
       '@/b.yaml:3:1 error',
     ])
     expect(out).toContain('@/a.yaml:14:3: error: spec.typo: unknown field "typo"\n')
-    expect(out).toContain('2 files, 0 policies: 4 faults, 0 warnings\n')
+    expect(out).toContain('2 files, 0 policies: 4 errors, 0 warnings\n')
   })
 
   test.each([
     {
       name: 'a reason that no answer carries',
       change: { spec: '  validations:\n    - {expression: "true", reason: Invalid}' },
-      says: '@/a.yaml:12:28: warning: spec.validations[0].reason: no answer carries this, in Kyverno as here',
+      says: '@/a.yaml:12:28: warning: spec.validations[0].reason: this field is not included in admission responses, as in Kyverno',
     },
     {
       name: 'the annotation of other policies',
       change: { metadata: '  annotations: {pod-policies.kyverno.io/autogen-controllers: none}' },
-      says: '@/a.yaml:5:17: warning: metadata.annotations["pod-policies.kyverno.io/autogen-controllers"]: image policies ignore this annotation, in Kyverno as here: spec.autogen.podControllers.controllers is what counts',
+      says: '@/a.yaml:5:17: warning: metadata.annotations["pod-policies.kyverno.io/autogen-controllers"]: image policies ignore this annotation, as in Kyverno: set spec.autogen.podControllers.controllers instead',
     },
   ])('warns of $name', async ({ change, says }) => {
     const { out } = await lint({ 'a.yaml': policy(change) })
@@ -135,7 +135,7 @@ spec:
     expect({ code, first: out.split('\n')[0] }).toEqual({
       code: 0,
       first:
-        '@/a.yaml:1:1: warning: apiVersion: policies.kyverno.io/v1alpha1 is deprecated, and policies.kyverno.io/v1 means the same',
+        '@/a.yaml:1:1: warning: apiVersion: policies.kyverno.io/v1alpha1 is deprecated; use policies.kyverno.io/v1, which has the same fields',
     })
   })
 
@@ -144,7 +144,7 @@ spec:
     const { code, out } = await lint(files, '--strict')
     expect(code).toBe(1)
     expect(out).toContain('@/a.yaml:1:1: error: ')
-    expect(out).toContain('1 fault, 0 warnings')
+    expect(out).toContain('1 error, 0 warnings')
   })
 
   test('what is no file is bad input', async () => {

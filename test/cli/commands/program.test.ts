@@ -136,9 +136,9 @@ describe('printError', () => {
       { path: 'a.yaml:3:5', message: 'expected a string,\n found a number' },
       { path: 'a.yaml:9:1', message: 'unknown field "x"' },
     ]
-    expect(printed(new AdmissionError('CONFIG_INVALID', 'a.yaml: 2 faults', { errors }))).toEqual({
+    expect(printed(new AdmissionError('CONFIG_INVALID', 'a.yaml: 2 errors', { errors }))).toEqual({
       code: 2,
-      err: 'countersign build: a.yaml: 2 faults\n  a.yaml:3:5  expected a string, found a number\n  a.yaml:9:1  unknown field "x"\n',
+      err: 'countersign build: a.yaml: 2 errors\n  a.yaml:3:5  expected a string, found a number\n  a.yaml:9:1  unknown field "x"\n',
     })
     expect(listErrors([])).toBe('')
   })

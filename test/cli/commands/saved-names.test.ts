@@ -8,7 +8,7 @@ import { CONFIG, POD, POLICY, PROJECT, SECOND, saved, TEST } from './saved-proje
 const LINT = 'lint --config @/countersign.yaml'
 /** These print every warning about the policies, and take long to succeed. */
 const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --plain-http']
-const CLEAN = { code: 0, out: '1 file, 1 policy: no faults, 0 warnings\n', err: '' }
+const CLEAN = { code: 0, out: '1 file, 1 policy: no errors, 0 warnings\n', err: '' }
 
 describe('a file in the policy folder that is not read', () => {
   test.each([
@@ -25,7 +25,7 @@ describe('a file in the policy folder that is not read', () => {
     const { run } = await saved({ ...PROJECT, [`policies/${name}`]: SECOND })
     expect(await run(LINT)).toMatchObject({
       code: 0,
-      out: `@/policies/${name}: warning: is left out, so nothing in it is deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix}\n1 file, 1 policy: no faults, 1 warning\n`,
+      out: `@/policies/${name}: warning: is left out, so nothing in it is deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix}\n1 file, 1 policy: no errors, 1 warning\n`,
     })
   })
 
@@ -112,7 +112,7 @@ describe('a file in the policy folder that is not read', () => {
   test('is named by test if it is a resource', async () => {
     const test = TEST.replace('pod.yaml', 'pods')
     const { run } = await saved({ ...PROJECT, 't/kyverno-test.yaml': test, 't/pods/a.YAML': POD })
-    expect((await run('test @/t')).err).toContain('@/t/pods/a.YAML brings no resource')
+    expect((await run('test @/t')).err).toContain('@/t/pods/a.YAML has no resources')
   })
 
   test('is named by a build that finds no policy', async () => {

@@ -16,6 +16,6 @@ test.each([...tabbed('policies/a.yaml', POLICY), ...tabbed('countersign.yaml', C
   async ({ file, line, text }) => {
     const { run } = await saved({ ...PROJECT, [file]: text })
     const { out } = await run('lint --config @/countersign.yaml')
-    expect(out).toMatch(new RegExp(`^@/${file}:${line}:1: error: .*tab.*use spaces\n.*: 1 fault,`))
+    expect(out).toMatch(new RegExp(`^@/${file}:${line}:1: error: .*tab.*use spaces\n.*: 1 error,`))
   },
 )

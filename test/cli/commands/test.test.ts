@@ -131,22 +131,22 @@ describe('countersign test', () => {
     [
       'a resource that the test does not have',
       result('other', 'fail'),
-      '✗ signed  Pod/other  missing, expected fail\n      no resource of the test is Pod/other\n',
+      '✗ signed  Pod/other  missing, expected fail\n      the test has no resource Pod/other\n',
     ],
     [
       'a resource of another kind',
       result('bad', 'fail').replace('kind: Pod', 'kind: Job'),
-      'no resource of the test is Job/bad\n',
+      'the test has no resource Job/bad\n',
     ],
     [
       'a policy that the test does not have',
       result('bad', 'fail').replace('signed', 'typo'),
-      'no image policy of the test is named typo; it has signed\n',
+      'the test has no image policy named typo; it has signed\n',
     ],
     [
       'no result at all',
       '',
-      'error the test expects nothing of any image policy, so that it would pass whatever they do\n',
+      'error the test has no expected result for an image policy, so it could never fail\n',
     ],
   ])('fails for %s', async (_, results, says) => {
     const { code, out } = await run({ ...USUAL(), 'kyverno-test.yaml': testFile(results) })
@@ -198,7 +198,7 @@ describe('countersign test', () => {
     const { code, out } = await run(files)
     expect(code).toBe(0)
     expect(out).toContain(
-      '2 passed (2 only because the policy is not about the resource), 0 failed',
+      '2 passed (2 only because the policy does not match the resource), 0 failed',
     )
     expect((await run(files, '--strict')).code).toBe(1)
   })

@@ -298,7 +298,7 @@ describe('tokens', () => {
     await writeFile(file, 'policies: [a\nendpoint: b\n')
     const { code, err } = await tokens('rotate', '--cluster', 'prod-eu')
     expect(code).toBe(2)
-    expect(err.split('\n')[0]).toBe(`countersign tokens rotate: ${file}: 1 fault`)
+    expect(err.split('\n')[0]).toBe(`countersign tokens rotate: ${file}: 1 error`)
     expect(err.split('\n')[1]).toMatch(/countersign\.yaml:\d+:\d+ {2}\S/)
   })
 

@@ -246,7 +246,7 @@ const REFUSED: { name: string; attack: () => void; reason: string | RegExp }[] =
   {
     name: 'the trusted root is of a kind that is not known here',
     attack: () => repository.publish({ [TARGET]: utf8('{"mediaType":"application/json"}') }),
-    reason: /^what it publishes is not usable here: trusted root: /,
+    reason: /^the published trusted root cannot be loaded: trusted root: /,
   },
   {
     name: 'the timestamp is no JSON',
@@ -500,7 +500,7 @@ describe('trust exits 2 for bad input', () => {
     {
       name: 'a root that is none',
       args: ['--root', 'package.json'],
-      says: 'root package.json: it is no TUF root',
+      says: 'root package.json: it is not a TUF root',
     },
     {
       name: 'a config that is not there',
@@ -531,7 +531,7 @@ describe('trust exits 2 for bad input', () => {
     const file = at('root.json/trusted_root.tuf/timestamp.json')
     expect({ code, err }).toEqual({
       code: 2,
-      err: `countersign trust: cannot read ${file}: a part of it is a file\n`,
+      err: `countersign trust: cannot read ${file}: a parent in the path is not a folder\n`,
     })
   })
 

@@ -261,7 +261,7 @@ describe('countersign webhooks --flavour image-policy', () => {
         ...['--no-safe-selectors', '--base-name', 'kyverno.svc'],
       ],
       says: [
-        /webhooks of plain: 6 faults/,
+        /webhooks of plain: 6 errors/,
         /--service {2}is about webhooks/,
         /--companion {2}is about webhooks/,
         /--force-ignore {2}is about webhooks/,

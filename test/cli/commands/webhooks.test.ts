@@ -577,7 +577,7 @@ describe('countersign webhooks', () => {
       {
         name: 'names that are no domains',
         args: ['--cluster', 'prod-eu', '--base-name', 'X_Y'],
-        says: /webhooks of prod-eu: \d+ faults/,
+        says: /webhooks of prod-eu: \d+ errors/,
       },
     ])('$name', async ({ args, says }) => {
       const { code, out: text, err } = await webhooks([...args, '--out', out], withToken)
@@ -592,7 +592,7 @@ describe('countersign webhooks', () => {
       expect(await webhooks(['--cluster', 'prod-eu'], withToken)).toEqual({
         code: 2,
         out: '',
-        err: `countersign webhooks: webhooks of prod-eu: 1 fault
+        err: `countersign webhooks: webhooks of prod-eu: 1 error
   clusters[0].notAfter  the functions know no cluster prod-eu since 2026-01-01T00:00:00Z, so that webhooks with failurePolicy Fail would let nothing in: give it a later end, build and deploy
 `,
       })
@@ -609,7 +609,7 @@ describe('countersign webhooks', () => {
       await writeFile(config, text)
       const { code, err } = await webhooks(['--cluster', 'prod-eu'], withToken)
       expect(code).toBe(2)
-      expect(err).toMatch(/2 faults/)
+      expect(err).toMatch(/2 errors/)
       expect(
         err.match(/no value of label "kubernetes.io\/metadata.name" is allowed/g),
       ).toHaveLength(2)
@@ -627,12 +627,12 @@ describe('countersign webhooks', () => {
       const args = ['--cluster', 'prod-eu', '--ca-bundle', ca]
       const { code, out: text, err } = await webhooks(args)
       expect({ code, text }).toEqual({ code: 2, text: '' })
-      expect(err).toMatch(/^countersign webhooks: webhooks of prod-eu: 3 faults$/m)
+      expect(err).toMatch(/^countersign webhooks: webhooks of prod-eu: 3 errors$/m)
       expect(err).toMatch(/cluster prod-eu {2}the config has only the hash of the token/)
       expect(err).toMatch(/ca\.pem {2}holds no PEM certificate/)
       expect(err).toMatch(/policy kube-system\/signed .* is allowed/)
       const more = await webhooks([...args, '--kubernetes', 'new', '--image-policy'])
-      expect(more.err).toMatch(/webhooks of prod-eu: 4 faults/)
+      expect(more.err).toMatch(/webhooks of prod-eu: 4 errors/)
       expect(more.err).toMatch(/expected a version such as 1\.31/)
       expect(more.err).toMatch(/clusters\[0\] {2}the functions answer no ImageReview/)
     })

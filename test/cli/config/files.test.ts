@@ -69,7 +69,7 @@ describe('readConfig', () => {
     const file = await write('c.yaml', CONFIG.replace(change[0], change[1]))
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      message: `${file}: 1 fault`,
+      message: `${file}: 1 error`,
       errors: [
         {
           path: `${file}:${place}`,
@@ -93,12 +93,12 @@ describe('readConfig', () => {
     {
       name: 'twice the same key',
       text: 'a: 1\na: 2\n',
-      says: 'this key stands here twice: keep one',
+      says: 'duplicate key: remove one of them',
     },
     {
       name: 'two documents',
       text: 'a: 1\n---\na: 2\n',
-      says: 'a second document begins here: a config is one',
+      says: 'a second document begins here: a config must be a single document',
     },
     {
       name: 'a tab',
@@ -108,7 +108,7 @@ describe('readConfig', () => {
     {
       name: 'an alias of nothing',
       text: 'a: *b\n',
-      says: 'there is no anchor of this name above',
+      says: 'this alias has no anchor before it',
     },
   ])('$name is told with its fix', async ({ text, says }) => {
     const file = await write('c.yaml', text)
@@ -215,7 +215,7 @@ describe('readPolicyFiles', () => {
     execFileSync('mkfifo', [path.join(folder, 'pipe.yaml')])
     await expect(readPolicyFiles(folder, noNote)).rejects.toMatchObject({
       code: 'POLICY_INVALID',
-      message: `${folder}: 4 faults`,
+      message: `${folder}: 4 errors`,
       errors: [
         { path: path.join(folder, 'bad.yaml'), message: 'is not UTF-8 text' },
         { path: path.join(folder, 'folder.yaml'), message: 'is a folder' },
@@ -253,7 +253,7 @@ describe('loadPolicyFolder', () => {
     )
     await expect(loadPolicyFolder(folder, {}, noNote)).rejects.toMatchObject({
       code: 'POLICY_INVALID',
-      message: `${folder}: 1 fault`,
+      message: `${folder}: 1 error`,
       errors: [
         {
           path: `${path.join(folder, 'bad.yaml')}:2:7`,

@@ -115,7 +115,7 @@ test('render refuses an unknown format, and a report that was not awaited', asyn
   await expect(render(report as never, 'text')).rejects.toThrow('the result of scan, got Promise')
 })
 
-test('an empty file is no fault', async () => {
+test('an empty file is no error', async () => {
   const report = await scan([MAP, { name: 'later.yaml', text: '' }], { policies: rule('true') })
   expect(report.exitCode).toBe(0)
 })

@@ -38,7 +38,7 @@ const CLAIMS: Record<string, [Claim, Edit?]> = {
     ['cluster', '"shop", ', '', refused('known team')],
   ],
   'Timeouts add up': [refused('Timeout'), ['cluster', ': 20', ': 5', admitted({ ms: 10_000 })]],
-  'Ignore does not forgive a bad patch': [
+  'Ignore does not cover a bad patch': [
     refused('missing path'),
     ['answers', 'annotations', 'labels', admitted()],
   ],
@@ -68,7 +68,7 @@ const CLAIMS: Record<string, [Claim, Edit?]> = {
     refused('not from our registry: mesh.example.net/proxy:2.1'),
     ['answers', 'mesh.example.net', 'registry.example.com', admitted()],
   ],
-  'A policy sees fields that nobody wrote': [refused('may not tolerate')],
+  'A policy sees fields that are not in the manifest': [refused('may not tolerate')],
   'An update depends on who sends it': [
     refused('only the platform team'),
     ['groups', 'developers', 'platform', admitted()],

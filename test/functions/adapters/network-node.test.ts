@@ -44,7 +44,7 @@ const raw =
   (text: string): RequestListener =>
   ({ socket }) =>
     socket.end(text)
-const errorOf = (work: Promise<unknown>) => work.then(() => 'no fault', networkCodeOf)
+const errorOf = (work: Promise<unknown>) => work.then(() => 'no error', networkCodeOf)
 
 describe.each<[string, FetchPort]>([
   ['the global fetch', fetch],
@@ -153,7 +153,7 @@ describe('the fetch of Node', () => {
   })
 
   test.each([
-    ['a GET is repeated on a new one', 'GET', false, 'no fault', 2],
+    ['a GET is repeated on a new one', 'GET', false, 'no error', 2],
     ['a GET is repeated only once', 'GET', true, ' (ECONNRESET)', 2],
     ['a POST is not repeated', 'POST', false, ' (ECONNRESET)', 1],
   ])('when the kept connections are dead, %s', async (_, method, isDown, error, tries) => {

@@ -35,7 +35,7 @@ const servicePathErrors = (path: string) =>
 const AT = 'ValidatingWebhookConfiguration webhooks[0].'
 
 describe('validateWebhookConfiguration', () => {
-  test('what the API server stores has no fault', () => {
+  test('what the API server stores has no error', () => {
     const whole = {
       rules: [RULE, { ...RULE, resources: ['*/*'], scope: 'Namespaced' }],
       failurePolicy: 'Ignore',

@@ -25,7 +25,7 @@ export async function agreesToPublish(
     ),
     ...logs.flatMap(({ url, version }) => {
       const isSentWhole = version === 1 && (command === 'attest' || layout === 'bundle')
-      const sent = isSentWhole ? '; it is sent the whole statement' : ''
+      const sent = isSentWhole ? '; the log also receives the whole statement' : ''
       return publicHost(url).map(
         (host) => `${host}: the signature, ${signer} and a hash of what was signed${sent}`,
       )
@@ -33,10 +33,10 @@ export async function agreesToPublish(
   ]
   if (lines.length === 0) return true
   io.err(
-    `countersign ${command}: this goes into public logs, which anyone can read and nobody can delete from:\n${lines.map((line) => `  ${line}\n`).join('')}`,
+    `countersign ${command}: the following will be recorded in public logs and cannot be removed:\n${lines.map((line) => `  ${line}\n`).join('')}`,
   )
   if (yes) return true
-  if (io.ask === undefined) throw badInput('nothing was published: give --yes to agree')
+  if (io.ask === undefined) throw badInput('nothing was published: use --yes to confirm')
   return /^y(es)?$/i.test((await io.ask('Publish? [y/N] ', 'shown')).trim())
 }
 

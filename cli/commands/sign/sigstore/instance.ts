@@ -24,7 +24,7 @@ const SIGNING_CONFIG = 'signing_config.v0.2.json'
  */
 export async function instanceOf(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
   if (options.rekorVersion !== undefined && options.rekorUrl === undefined) {
-    throw badInput('--rekor-version says nothing without --rekor-url')
+    throw badInput('--rekor-version needs --rekor-url')
   }
   const found = await findInstance(io, options)
   const isKeyless = options.key === undefined
@@ -87,20 +87,20 @@ async function tufRootOf(mirror: string, file: string | undefined): Promise<Uint
 function refuseUnfit(instance: SigstoreInstance, options: SigningOptions): void {
   const { logs, timestampAuthorities } = instance
   if (options.tlogUpload && logs.length === 0) {
-    throw badInput('--tlog-upload: the services that were named include no log')
+    throw badInput('--tlog-upload: no transparency log is configured; use --rekor-url')
   }
   if (options.layout === 'tag') {
     if (logs.some(({ version }) => version !== 1)) {
       throw badInput('--layout tag cannot hold an entry of Rekor v2')
     }
     if (logs.length > 1 || timestampAuthorities.length > 1) {
-      throw badInput('--layout tag holds one log entry and one timestamp; the instance wants more')
+      throw badInput('--layout tag holds one log entry and one timestamp; the Sigstore instance requires more')
     }
   }
   const hasTime = timestampAuthorities.length > 0 || logs.some(({ version }) => version === 1)
   if (options.key === undefined && !hasTime) {
     throw badInput(
-      'a keyless signature needs a timestamp authority or Rekor v1: its certificate ends in minutes, and they prove when it was made',
+      'a keyless signature needs a timestamp authority or Rekor v1: its certificate expires in minutes, so the signing time must be recorded',
     )
   }
 }
@@ -111,7 +111,7 @@ function refuseUnfit(instance: SigstoreInstance, options: SigningOptions): void 
  */
 export function serviceUrl(text: string | undefined, what: string, gets?: 'secret'): string {
   if (text === undefined) {
-    throw badInput(`no URL of ${what} is known: give --key, or name it for keyless signing`)
+    throw badInput(`the URL of ${what} is not set: set it for keyless signing, or use --key`)
   }
   if (isMirror(gets === 'secret' ? text : text.replace(/^http:/, 'https:'))) {
     return text.replace(/\/+$/, '')

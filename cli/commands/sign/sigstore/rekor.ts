@@ -29,7 +29,7 @@ export function logWitness(
   const keyDetails = KEY_DETAILS[`${key.name} ${key.hash}`]
   if (keyDetails === undefined) {
     throw badInput(
-      `Rekor v2 takes no ${key.name} key: use ECDSA, or RSA of 2048, 3072 or 4096 bits`,
+      `Rekor v2 does not support ${key.name} keys: use ECDSA, or RSA of 2048, 3072 or 4096 bits`,
     )
   }
   // Line 4 of @sigstore/sign sends an entry type that Rekor v2 has dropped, and no plain keys.

@@ -31,7 +31,7 @@ export async function timestampOf(
     signal,
   })
   if (isAbout(response, digest)) return Buffer.from(response)
-  throw serviceError(SERVICE, url, 'answered without a timestamp of what it was sent')
+  throw serviceError(SERVICE, url, 'answered without a timestamp for the request')
 }
 
 /** Has the signature of a Sigstore bundle timestamped. */

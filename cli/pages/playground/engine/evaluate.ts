@@ -14,7 +14,7 @@ import { readOptions } from './options.ts'
 const unscripted: WebhookClient = async () => ({
   by: 'nobody',
   type: 'unknown',
-  reason: 'this page calls nothing; script its answer under Webhook answers',
+  reason: 'this page makes no network calls; script its response under Webhook answers',
 })
 
 /** Plays everything that was entered. `now` is in epoch milliseconds. */

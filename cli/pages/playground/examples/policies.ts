@@ -67,7 +67,7 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
     },
   },
   {
-    title: 'A policy sees fields that nobody wrote',
+    title: 'A policy sees fields that are not in the manifest',
     lesson:
       'The manifest has no tolerations, but the in-tree plugin DefaultTolerationSeconds adds two, so this policy refuses every Pod.',
     state: { object: POD, cluster: clusterOf(validatingPolicy('no-tolerations', NO_TOLERATIONS)) },

@@ -55,7 +55,7 @@ export const WEBHOOK_EXAMPLES: PlaygroundExample[] = [
     },
   },
   {
-    title: 'Ignore does not forgive a bad patch',
+    title: 'Ignore does not cover a bad patch',
     lesson:
       'The Pod has no annotations, so the patch cannot add one. That is not a failed call, and failurePolicy does not apply. Change annotations to labels in the answer.',
     state: {

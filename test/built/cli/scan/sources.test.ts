@@ -85,7 +85,7 @@ describe('input that cannot be used', () => {
     ['gone/*.yaml', 'gone/*.yaml matches no file'],
     ['docs', 'docs has no .yaml, .yml or .json file'],
     ['latin.yaml', 'cannot read latin.yaml: is not UTF-8 text'],
-    ['loop.yaml', 'cannot read loop.yaml: its links go in a circle'],
+    ['loop.yaml', 'cannot read loop.yaml: too many levels of symbolic links'],
     ['huge.yaml', 'cannot read huge.yaml: one scan reads at most 400 MiB'],
     ['-p empty.yaml', 'empty.yaml is empty'],
     ['-', 'STDIN is empty'],

@@ -25,7 +25,7 @@ describe('sign', () => {
       `sign ${first.replace(/@.*/, ':1')} ${second} ${first} ${KEY}`,
     )
     expect({ code, out }).toEqual({ code: 0, out: `${first}\n${second}\n${first}\n` })
-    expect(err).toContain('in no transparency log')
+    expect(err).toContain('not recorded in a transparency log')
     expect(manifestsPut()).toHaveLength(2)
     expect([await verdictOf(first), await verdictOf(second)]).toEqual(['verified', 'verified'])
   })
@@ -145,7 +145,7 @@ test.each([
   ['a key that occurs twice', '{"a":1,\n"a":2}', '(line 2, column 1): key "a" occurs twice'],
   ['a number out of range', '{"a":1e999}', 'a number is out of range'],
   ['too many levels', `{"a":${'['.repeat(499)}${']'.repeat(499)}}`, 'deeper than 499 levels'],
-  ['half a character', '{"a":"\\ud83d"}', '\\ud83d at offset 6 is half a character'],
+  ['half a character', '{"a":"\\ud83d"}', '\\ud83d at offset 6 is an unpaired surrogate'],
   ['a comma too many', '{"a":1,}', '(line 1, column 8)'],
   ['a pair of surrogates, and a backslash', '{"a":"\\ud83d\\ude00 \\\\ud83d"}', 'attested '],
 ])('attest signs only what can be read again: %s', async (_, text, message) => {
@@ -165,7 +165,7 @@ test.each([
   ['sign IMAGE --browser', 'cannot be used with'],
   ['sign IMAGE --key - --password-file -', 'only once'],
   ['attest IMAGE --type vuln', "required option '--predicate"],
-  ['attest IMAGE --type vulns --predicate ~/object.json', 'neither a URI nor'],
+  ['attest IMAGE --type vulns --predicate ~/object.json', 'must be a URI or'],
   [
     'attest IMAGE --type https://sigstore.dev/cosign/sign/v1 --predicate ~/object.json',
     'is a signature',

@@ -82,22 +82,22 @@ test.each<[string, string, Partial<Io>]>([
 })
 
 test.each<[string, Partial<Io>, string]>([
-  ['~/cosign.key', wrong, 'the password does not open'],
-  ['~/locked.key', wrong, 'the password does not open'],
+  ['~/cosign.key', wrong, 'wrong password for'],
+  ['~/locked.key', wrong, 'wrong password for'],
   ['~/cosign.key', {}, 'is encrypted: set COSIGN_PASSWORD'],
   ['~/costly.key', right, 'takes more than 268435456 bytes'],
   ['~/cut.key', right, 'is damaged'],
-  ['~/short.key', {}, 'cut short or damaged'],
+  ['~/short.key', {}, 'truncated or damaged'],
   ['~/ssh.key', {}, "in OpenSSH's format"],
   ['~/plain.pub', {}, 'holds a public key'],
   ['~/password', {}, 'holds no private key'],
   ['~/weak.key', {}, '1024'],
   ['~/bitcoin.key', {}, 'secp256k1'],
   ['env://KEY', {}, 'is not set'],
-  ['hashivault://release', {}, 'hashivault:// keys cannot sign here'],
+  ['hashivault://release', {}, 'hashivault:// keys are not supported for signing'],
   ['awskms://alias/release', {}, 'three slashes'],
-  [`~/cosign.key --password ${PASSWORD}`, {}, 'secrets are not taken as arguments'],
-  [`~/cosign.key --identity-token=${PASSWORD}`, {}, 'secrets are not taken as arguments'],
+  [`~/cosign.key --password ${PASSWORD}`, {}, 'secrets must not be passed as arguments'],
+  [`~/cosign.key --identity-token=${PASSWORD}`, {}, 'secrets must not be passed as arguments'],
   [`~/cosign.key --registry-password='${PASSWORD}`, {}, "unknown option '--registry-password'\n"],
   [`~/cosign.key --password-file ${PASSWORD}`, {}, 'cannot read the file of --password-file'],
 ])('--key %s is refused, and no secret is shown', async (key, io, message) => {
@@ -108,7 +108,7 @@ test.each<[string, Partial<Io>, string]>([
 })
 
 test.each([
-  ['the key itself', pem, 'secrets are not taken as arguments: give --key a file, or env://NAME'],
+  ['the key itself', pem, 'secrets must not be passed as arguments: give --key a file, or env://NAME'],
   [
     'an unset variable, which is not keyless',
     '',
@@ -147,7 +147,7 @@ describe('a key in KMS', () => {
 
   test.each([
     ['ECC_NIST_EDWARDS25519', '', 'at most 4096 bytes'],
-    ['ECC_NIST_P384', '--rekor-url', 'Rekor v1 takes no ECDSA P-384 key from KMS'],
+    ['ECC_NIST_P384', '--rekor-url', 'Rekor v1 does not support ECDSA P-384 keys from KMS'],
   ] as const)('of %s cannot attest %s', async (spec, flag, message) => {
     const image = await newImage()
     const log = flag && `${flag} http://${image.split('/')[0]}`

@@ -61,7 +61,7 @@ describe('logins', () => {
   })
 
   test.each([
-    ['no login', {}, '', 'answered 401 UNAUTHORIZED; log in with the right to push'],
+    ['no login', {}, '', 'answered 401 UNAUTHORIZED; log in with push permission'],
     ['a helper that is missing', { credsStore: 'gone' }, '', 'is not on the PATH'],
     ['a path for a helper', { credsStore: '../x' }, '', 'is not the name of a program'],
     ['a helper that fails', { credsStore: 'own' }, `echo ${login.password}; exit 3`, 'failed (3)'],
@@ -94,7 +94,7 @@ describe('logins', () => {
     tokens.calls.length = 0
     const line = `sign ${own.host}/app:1 ${KEY}`
     const io = docker({ auths: { [own.host]: { auth } } })
-    expect((await run(line, io)).err).toContain('this command takes it as --token-host')
+    expect((await run(line, io)).err).toContain('allow that host with --token-host')
     expect(tokens.calls).toEqual([])
     expect((await run(`${line} --token-host ${tokenHosts[0]}`, io)).code).toBe(0)
   })

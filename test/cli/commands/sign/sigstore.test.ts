@@ -105,10 +105,10 @@ describe('which services see a signature', () => {
     [`${CONFIG} --rekor-url URL`, 'cannot be used with'],
     ['--signing-config ~/root.json', 'is not a Sigstore signing config'],
     ['', 'needs its root'],
-    [`${KEY} --tlog-upload --timestamp-server-url URL`, 'include no log'],
-    [`${KEY} --rekor-version 2`, 'says nothing without --rekor-url'],
+    [`${KEY} --tlog-upload --timestamp-server-url URL`, 'no transparency log is configured'],
+    [`${KEY} --rekor-version 2`, 'needs --rekor-url'],
     [`${KEY} --layout tag --rekor-url URL --rekor-version 2`, 'cannot hold an entry of Rekor v2'],
-    [`--key ~/edwards.key ${CONFIG}`, 'Rekor v2 takes no Ed25519 key'],
+    [`--key ~/edwards.key ${CONFIG}`, 'Rekor v2 does not support Ed25519 keys'],
     [`--key ~/edwards.key ${CONFIG} --layout tag`, 'cannot be logged with this Ed25519 key'],
   ])('none with %j', async (flags, message) => {
     expect(await sign(flags)).toEqual(refused(message))
@@ -143,8 +143,8 @@ describe('a service that fails', () => {
     [REKOR_V1, html, '--layout tag', /Rekor at \S+ its answer cannot be read/],
     [REKOR_V2, () => refusal(503, 'down'), '', /Rekor at \S+ answered 503/],
     [REKOR_V2, () => Response.json({}), '', /without a log entry/],
-    [TIMESTAMP, denial, '', /without a timestamp of what it was sent/],
-    [TIMESTAMP, ofOtherBytes, '', /without a timestamp of what it was sent/],
+    [TIMESTAMP, denial, '', /without a timestamp for the request/],
+    [TIMESTAMP, ofOtherBytes, '', /without a timestamp for the request/],
   ])('at %s is named, and nothing is pushed (%#)', async (path, error, flags, message) => {
     services.errors.set(path, error)
     expect(await sign(`${CONFIG} ${flags}`)).toMatchObject({

@@ -126,7 +126,7 @@ describe('readConfig', () => {
     )
     await expect(readConfig(at('countersign.yaml'), NOW)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
-      message: `${at('countersign.yaml')}: 1 fault`,
+      message: `${at('countersign.yaml')}: 1 error`,
       errors: [
         {
           path: `${at('countersign.yaml')}:4:18`,

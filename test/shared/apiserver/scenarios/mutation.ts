@@ -90,7 +90,7 @@ export const REINVOCATION: Row[] = [
     'the first patch counts even without effect',
     { hooks: idleAfter },
     '201 a b a',
-    'always counts as a change',
+    'is always treated as a change',
   ],
   [
     'the second patch without effect does not count',
@@ -143,7 +143,7 @@ export const PATCHES: Row[] = [
     'Ignore does not forgive a patch that does not apply',
     only({ ...IGNORE, ...removes('/data/none') }),
     '500 a',
-    'no failurePolicy forgives',
+    'failurePolicy does not apply',
   ],
   [
     'Ignore forgives a patch that is no list',
