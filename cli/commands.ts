@@ -4,7 +4,7 @@ import type { Cli } from './common/io.ts'
 type Entry = readonly [summary: string, load: () => Promise<(cli: Cli) => Command>]
 
 /**
- * Every command, in the order `--help` lists them. The summaries stand here because loading all
+ * Every command, in the order `--help` lists them. The summaries are kept here because loading all
  * commands takes longer than most of them run.
  */
 export const COMMANDS: Readonly<Record<string, Entry>> = {

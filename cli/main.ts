@@ -15,8 +15,8 @@ import { run } from './program.ts'
 const stop = new AbortController()
 // The AWS SDK would warn about Node 20 on every run; package.json states the supported versions.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
-// @sigstore/sign heeds proxy variables, and unlike Go for this machine too. A proxy cannot reach
-// that, and would see an identity token that is sent without TLS.
+// Unlike Go, @sigstore/sign applies proxy variables to localhost too. A proxy cannot reach
+// localhost, and would see an identity token that is sent without TLS.
 const direct = [process.env.no_proxy, process.env.NO_PROXY, 'localhost,127.0.0.1,[::1]']
 if (!direct.includes('*')) {
   for (const name of ['no_proxy', 'NO_PROXY']) process.env[name] = direct.filter(Boolean).join()
@@ -31,7 +31,9 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 const abort = () => stop.abort()
 for (const signal of SIGNALS) process.once(signal, abort)
 
-/** A listener has to wait for the event loop. Without one, the system itself ends the process. */
+/**
+ * Removes the signal listeners during `work`, so that a signal ends even a busy process at once.
+ */
 async function killable<T>(work: () => Promise<T>): Promise<T> {
   // The first process of a container gets only the signals that it listens to.
   if (process.pid === 1) return work()
@@ -104,5 +106,5 @@ process.exitCode = await run(process.argv.slice(2), {
   },
   killable,
 })
-// A read of standard input that nobody waits for any more would keep the process alive.
+// This ends any pending read of standard input, which would keep the process alive.
 abort()

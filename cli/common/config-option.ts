@@ -6,8 +6,8 @@ import { badInput } from './errors.ts'
 import type { Io } from './io.ts'
 
 /**
- * What a command does without `--config`. `required` and `optional` take the variable or the nearest
- * config, `named` takes the variable alone, and `unused` neither.
+ * What a command does without `--config`. `required` and `optional` take the variable or the
+ * nearest config, `named` takes the variable alone, and `unused` neither.
  */
 export type ConfigNeed = 'required' | 'optional' | 'named' | 'unused'
 type Need = ConfigNeed | ((options: OptionValues) => ConfigNeed)

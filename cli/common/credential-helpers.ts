@@ -29,7 +29,7 @@ export async function dockerLogins(
 
 type LookUp = (host: string) => Promise<RegistryCredential | undefined>
 
-/** A helper may ask the user to unlock a keychain. */
+/** Caches the lookup by host, because a helper may ask the user to unlock a keychain. */
 export function oncePerHost(lookUp: LookUp): LookUp {
   const known = new Map<string, ReturnType<LookUp>>()
   return (host) => {
@@ -40,9 +40,10 @@ export function oncePerHost(lookUp: LookUp): LookUp {
 }
 
 /**
- * The login that the Docker config's `credHelpers` or `credsStore` has for a registry, by the protocol
- * of https://github.com/docker/docker-credential-helpers. Undefined if there is no helper or it has
- * none. Throws `REGISTRY_UNAUTHORIZED` if it fails, without its output, which may hold the secret.
+ * The login that the Docker config's `credHelpers` or `credsStore` has for a registry, by the
+ * protocol of https://github.com/docker/docker-credential-helpers. Undefined if there is no helper
+ * or it has none. Throws `REGISTRY_UNAUTHORIZED` if it fails, without its output, which may hold
+ * the secret.
  */
 async function helperLogin(
   host: string,
@@ -75,7 +76,7 @@ function ask(program: string, server: string, { env, signal }: Pick<Io, 'env' | 
     const child = execFile(program, ['get'], options, (error, output) =>
       resolve({ code: error === null ? 0 : error.code, output }),
     )
-    // A helper may end without reading; its exit code tells.
+    // A helper may exit without reading its input. The exit code reports any failure.
     child.stdin?.on('error', () => undefined).end(server)
   })
 }

@@ -23,8 +23,8 @@ export interface DeploymentFiles {
 }
 
 /**
- * `loadDeployment` for a command that ships or serves it, and so shows all warnings: those about
- * files come first among them, or last among the errors.
+ * Calls `loadDeployment` for a command that ships or serves it, and collects all warnings. Warnings
+ * about files are listed first, or after the errors if loading fails.
  */
 export async function readDeployment(configFile: string): Promise<DeploymentFiles> {
   const notes: Diagnostic[] = []
@@ -40,8 +40,8 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
 }
 
 /**
- * Names the policies' files as seen from the config's folder, so that neither the deployment's hash
- * nor its bundles depend on where the project lies or the command runs.
+ * Makes the policies' file names relative to the config's folder, so that the deployment's hash and
+ * bundles do not depend on the location of the project or the working directory.
  */
 function portable({ config, policies }: Deployment, folder: string): Promise<Deployment> {
   const fromFolder = <T extends { source: string }>(each: T): T => ({
@@ -61,8 +61,8 @@ export function onStderr(io: Io, command: string): TellNote {
 }
 
 /**
- * The Deployment of a config file and its policy folder. Throws `CONFIG_INVALID` or `POLICY_INVALID` with the place of
- * every error.
+ * The Deployment of a config file and its policy folder. Throws `CONFIG_INVALID` or
+ * `POLICY_INVALID` with the place of every error.
  */
 export async function loadDeployment(configFile: string, tell: TellNote): Promise<DeploymentFiles> {
   const { config, folder, trust, policyOptions } = await readConfig(configFile).catch(

@@ -29,7 +29,7 @@ export function throwIfErrors(found: readonly InputError[]): void {
 /** Comparing names takes quadratic time, and their start is enough to rank them. */
 const COMPARED_CHARS = 100
 
-/** The end of a message about an unknown name: the known one that is most like it. */
+/** Returns a "did you mean" suffix with the closest known name. */
 export function suggestion(wanted: string, known: readonly string[]): string {
   const ranked = known.map((name) => ({
     name,
@@ -41,7 +41,7 @@ export function suggestion(wanted: string, known: readonly string[]): string {
   return nearest === undefined ? '' : `; the closest is ${nearest.name}`
 }
 
-/** Throws `CommandError` after SIGINT or SIGTERM: half a run has no verdict. */
+/** Throws `CommandError` after SIGINT or SIGTERM, because a partial run has no verdict. */
 export function refuseInterrupted(signal: AbortSignal): void {
   if (signal.aborted) throw new CommandError('interrupted')
 }

@@ -17,9 +17,9 @@ export interface Io {
   signal: AbortSignal
   /** True if standard input is a pipe or a file, and not a terminal or /dev/null. */
   isInputRedirected: () => boolean
-  /** True if reading standard input would wait for somebody to type. */
+  /** True if reading standard input would wait for keyboard input. */
   isInputTerminal?: boolean | undefined
-  /** True if something seems to be sent there for this command. It reads nothing. */
+  /** True if standard input appears to hold data for this command. It reads nothing. */
   isInputSent?: (() => boolean) | undefined
   /** Replaces the last line on `err`; an empty text clears it. Absent unless that is a terminal. */
   status?: ((line: string) => void) | undefined
@@ -34,7 +34,6 @@ export interface Io {
 /** 0: success. 1: a negative verdict. 2: bad input or usage. */
 export type ExitCode = 0 | 1 | 2
 
-/** Formats of `--output`. */
 export type Format = 'text' | 'json' | 'yaml'
 export const FORMATS: readonly Format[] = ['text', 'json', 'yaml']
 

@@ -11,12 +11,12 @@ export interface AddressFlags {
   port: string
 }
 
-/** Starts a server. Throws `CommandError`, naming the option to change, if the address cannot be had. */
+/** Starts a server. Throws `CommandError`, naming the option to change, if it cannot listen. */
 export function listen(options: NodeServerOptions, flags: AddressFlags): Promise<NodeServer> {
   return explainListening(startNodeServer(options), options, flags)
 }
 
-/** The result of `listening`, with the errors of `listen`. */
+/** Awaits `listening`, and turns its errors into the messages of `listen`. */
 export async function explainListening<T>(
   listening: Promise<T>,
   options: Pick<NodeServerOptions, 'host' | 'port'>,
@@ -57,7 +57,7 @@ export function portOf(flag: string, text: string): number {
 
 /** The value of an option as an address to listen on. Throws `CommandError`. */
 export function hostOf(flag: string, text: string | undefined): string | undefined {
-  // To Node an empty address, as from a variable that is not set, means every interface.
+  // Node treats an empty address, as from an unset variable, as every interface.
   if (text?.trim() === '') throw new CommandError(`${flag}: expected an address`)
   return text?.replace(/^\[(.*)\]$/, '$1')
 }

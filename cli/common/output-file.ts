@@ -10,14 +10,13 @@ import { escapeOutput } from './terminal.ts'
 /** Each write is a system call, so small parts are joined up to what a pipe holds. */
 const BATCH_CHARS = 64 * KIB
 
-/** The `--output-file` option. */
 export function outputFileOption(): Option {
   return new Option('--output-file <file>', 'write to this file instead of standard output')
 }
 
 /**
- * Writes what `render` gives to a file, without colours, or else to standard output, which `-` also
- * names. Text from outside stays text: see `escapeOutput`. Throws `CommandError`.
+ * Writes the output of `render` to a file, without colours, or to standard output if the file is
+ * absent or `-`. Untrusted text is escaped by `escapeOutput`. Throws `CommandError`.
  */
 export async function writeOutput(
   io: Io,

@@ -22,7 +22,7 @@ function rendered(format: Format, data: unknown, text: () => string): string {
   }
 }
 
-/** Prints an error on one line, then its errors with their locations. Returns exit code 2. */
+/** Prints an error on one line, then its diagnostics with their locations. Returns exit code 2. */
 export function printError(io: Io, command: string, thrown: unknown): ExitCode {
   const errors = thrown instanceof AdmissionError ? listErrors(thrown.errors) : ''
   io.err(escapePlain(`${command}: ${errorText(thrown)}\n${errors}`))
@@ -44,7 +44,6 @@ function oneLine(text: string): string {
   return text.replaceAll(/\s*\n\s*/g, ' ').trim()
 }
 
-/** The `--output` option of commands that print data. */
 export function formatOption(): Option {
   return new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text')
 }

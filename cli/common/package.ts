@@ -13,7 +13,6 @@ export function packageRoot(): string {
   return folder
 }
 
-/** The version of this package. */
 export function packageVersion(): string {
   const text = readFileSync(path.join(packageRoot(), 'package.json'), 'utf8')
   // It is our own manifest, and npm does not pack one without a version.

@@ -10,7 +10,7 @@ export function isHostOnly(word: string): boolean {
   return /^(localhost|[^/:@]*\.[^/:@]*|\[[\da-f:]+\])(:\d+)?$/i.test(word)
 }
 
-/** For a `PlainHttpCommand`. */
+/** The `--plain-http` option of a `PlainHttpCommand`. */
 export function plainHttpOption(): Option {
   return new Option(
     `${FLAG} [host...]`,

@@ -11,7 +11,7 @@ export function prompt(
   const { input, output, signal } = terminal
   const isSecret = answer === 'secret'
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
-  // From here on the terminal echoes nothing itself, so the question comes after it.
+  // Readline turns off the terminal's echo, so it must start before the question is printed.
   const lines = createInterface({
     input,
     output: isSecret ? nowhere : output,

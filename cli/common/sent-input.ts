@@ -1,9 +1,9 @@
 import { fstatSync, type Stats, statSync } from 'node:fs'
 
 /**
- * True if standard input seems meant for this command. Nothing is read, since that would wait for a
- * slow writer, and take the list of a `while read` loop. CI runners give a whole job one pipe that
- * they never write to, so there only a pipe counts that the parent process does not have too.
+ * True if standard input appears to be meant for this command. It reads nothing: a read would wait
+ * for a slow writer, or consume the list of a `while read` loop. CI runners give a whole job one
+ * unused pipe, so in CI a pipe that the parent process shares is ignored.
  */
 export function isInputSent(parent: number, isCi: boolean): boolean {
   const own = fstatSync(0)
@@ -13,7 +13,7 @@ export function isInputSent(parent: number, isCi: boolean): boolean {
   return !isCi || (inherited !== undefined && inherited.ino !== own.ino)
 }
 
-/** Only Linux tells, and only of the same user's processes. */
+/** This works only on Linux, and only for processes of the same user. */
 function inputOf(pid: number): Stats | undefined {
   try {
     return statSync(`/proc/${pid}/fd/0`)

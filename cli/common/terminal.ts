@@ -22,7 +22,7 @@ export function forTerminal(text: string, hasColors = true): string {
 }
 
 /**
- * Escapes what a terminal or a CI runner would obey in whole lines of output. JSON, and YAML from
+ * Escapes terminal and CI runner commands in whole lines of output. JSON, and YAML from
  * `kubernetesYaml`, keep their values.
  */
 export function escapeOutput({ colors }: Pick<Io, 'colors'>, lines: string): string {
@@ -35,8 +35,8 @@ export function escapePlain(lines: string): string {
 }
 
 /**
- * True if a text about the data has to do without colours: once it is finished, a colour code from a
- * registry or a file looks like one of the program's own.
+ * True if the data contains escape characters. Its text is then printed without colours, because
+ * injected colour codes could not be distinguished from the program's own.
  */
 export function mayForgeColors({ colors }: Pick<Io, 'colors'>, data: unknown): boolean {
   return colors.isColorSupported && hasEscapeCharacter(data)

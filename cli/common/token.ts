@@ -2,7 +2,7 @@ import { sha256, toHex, utf8 } from '#shared/bytes.ts'
 
 const TOKEN_BYTES = 20
 
-/** What `newToken` makes, or the base32 that earlier releases made. */
+/** Matches the tokens of `newToken`, and the base32 tokens of earlier releases. */
 const GENERATED_TOKEN = /^(?:[0-9a-f]{40}|[a-z2-7]{32})$/
 
 /**

@@ -6,7 +6,7 @@ import { badInput } from './errors.ts'
 /** Debounce interval, milliseconds: editors save a file in several steps. */
 const SETTLE_MS = 100
 
-/** What keeps a folder from being watched also keeps it from being read, and is reported there. */
+/** These errors are ignored here, because reading the folder reports them. */
 const UNREADABLE = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP', 'ENAMETOOLONG']
 
 type NameTest = (name: string) => boolean
@@ -102,7 +102,7 @@ function subfoldersOf(folder: string): string[] {
     const entries = readdirSync(folder, { withFileTypes: true })
     return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
   } catch {
-    // Whoever reads the folder reports why it cannot be listed.
+    // Reading the folder reports this error.
     return []
   }
 }

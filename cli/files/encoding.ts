@@ -1,4 +1,4 @@
-/** Windows PowerShell redirects to UTF-16. Without a byte order mark, a zero byte gives it away. */
+/** Detects the encoding. Windows PowerShell writes UTF-16, which has a BOM or a zero byte. */
 export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xfe || first === 0) return 'utf-16be'
   return first === 0xff || second === 0 ? 'utf-16le' : 'utf-8'

@@ -3,8 +3,8 @@ import path from 'node:path'
 import { AdmissionError } from '#shared/errors.ts'
 
 /**
- * Throws `CONFIG_INVALID` if an output is one of the inputs, or if two outputs are one file. Links
- * and other spellings of a path count as the file that they lead to.
+ * Throws `CONFIG_INVALID` if an output is one of the inputs, or if two outputs are the same file.
+ * Links and different spellings of a path are resolved first.
  */
 export async function refuseOverwrite(
   outputs: readonly string[],

@@ -33,7 +33,7 @@ export async function readText(
   }
 }
 
-/** The error for a path that cannot be read. A name that was pasted may only look like the right one. */
+/** Creates the error for an unreadable path, with a hint if its name has look-alike characters. */
 export function unreadable(file: string, code: ErrorCode, cause: unknown): AdmissionError {
   const isMissing = (cause as { code?: unknown }).code === 'ENOENT'
   const lookalike = isMissing ? lookalikeInName(file) : undefined

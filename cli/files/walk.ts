@@ -3,22 +3,21 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { unreadable } from './read.ts'
 
-/** How a folder is walked. */
 export interface WalkOptions {
-  /** True for a file or folder to pass over. */
+  /** True for a file or folder to skip. */
   skips: (entry: Dirent) => boolean
   /** Otherwise a link to a folder is listed like a file. */
   followsLinks: boolean
-  /** Of the error for a folder that cannot be listed. */
+  /** The error code for a folder that cannot be listed. */
   code: 'CONFIG_INVALID' | 'POLICY_INVALID'
 }
 
-/** All that is below a folder and is no folder, in the order of names. */
+/** Lists all files below a folder, sorted by name. */
 export function filesBelow(folder: string, options: WalkOptions): Promise<string[]> {
   return walk(folder, options, [])
 }
 
-/** `above` has the folders on the way here, to which a link may lead back. */
+/** `above` holds the ancestor folders, to detect link cycles. */
 async function walk(
   folder: string,
   options: WalkOptions,

@@ -17,7 +17,6 @@ import { AdmissionError } from '#shared/errors.ts'
 import { decodeText, encodeLike } from './encoding.ts'
 import { fileReason } from './file-reason.ts'
 
-/** A file to write. */
 export interface NewContent {
   file: string
   content: string | Uint8Array | Iterable<string>
@@ -71,7 +70,7 @@ export async function writeWhole(
   }
 }
 
-/** A new file is narrowed by the umask, and belongs to whoever runs the command: root, in a container. */
+/** Copies owner and mode. A new file would get the umask and the current user, often root. */
 async function copyAccess({ uid, gid, mode }: Stats, file: string): Promise<void> {
   // Only root may give a file away, and some file systems have neither owners nor modes.
   await chown(file, uid, gid).catch(() => undefined)

@@ -53,7 +53,7 @@ function yamlErrors(document: Document, text: string): YamlSyntaxError[] {
 /** A parsed YAML file that maps paths to source positions. */
 export interface YamlFile extends TextFile {
   document: Document
-  /** No-break spaces and their kin, each at its `file:line:column`. */
+  /** Look-alike characters such as no-break spaces, each at its `file:line:column`. */
   lookalikes: readonly Diagnostic[]
   /** `file:line:column` of the node at a path such as `clusters[0].name`, or of the closest one above it. */
   locate: (path: string) => string
@@ -84,7 +84,7 @@ export async function readYaml(file: string): Promise<YamlFile> {
 export function located(yaml: YamlFile, thrown: unknown): unknown {
   if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) return thrown
   const errors = thrown.errors.map((error) => locatedError(yaml, error))
-  // On its line, a lookalike is the cause of whatever else is said.
+  // A look-alike character causes the other errors on its line, so those are dropped.
   const lines = new Set(yaml.lookalikes.map(lineOf))
   const others = errors.filter((error) => !lines.has(lineOf(error)))
   return configError(yaml.file, [...yaml.lookalikes, ...others], thrown)

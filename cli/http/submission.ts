@@ -28,7 +28,6 @@ export interface Submission {
 /** Irregular resource names; any other kind is lower-cased with an `s` appended. */
 const RESOURCES: Readonly<Record<string, string>> = { NetworkPolicy: 'networkpolicies' }
 
-/** The default requesting user. */
 const DEVELOPER: UserInfo = { username: 'dev@example.com', groups: ['system:authenticated'] }
 
 /** A submission as the chain takes it. A kind that is not served gets the chain's 404. */

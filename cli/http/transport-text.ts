@@ -17,7 +17,7 @@ const dial = (cause: string) => {
     `dial tcp ${isIPv6(address) ? `[${address}]` : address}:${port}: connect: ${cause}`
 }
 
-/** By Node's error code; the first match counts. */
+/** Maps Node's error codes to Go's texts. The first match wins. */
 const TEXTS: readonly [RegExp, (error: TransportError) => string][] = [
   [/^ECONNREFUSED$/, dial('connection refused')],
   [/^EHOSTUNREACH$/, dial('no route to host')],

@@ -9,7 +9,7 @@ import { stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import { transportText } from './transport-text.ts'
 
-/** As much of a call as goes over the wire. */
+/** The parts of a call that are sent over the network. */
 type WireCall = Pick<HookCall, 'url' | 'caBundle' | 'review' | 'timeoutMs'>
 
 export interface HttpsWebhookClientOptions {
@@ -32,7 +32,7 @@ const BY = 'HTTPS'
 export function createHttpsClient({
   connectTo,
 }: HttpsWebhookClientOptions = {}): HttpsWebhookClient {
-  // A certificate is checked once per connection, so only calls that trust alike may share one.
+  // A certificate is checked once per connection, so only calls with the same CA may share one.
   const agents = new Map<string, https.Agent>()
   const route = (url: URL, caBundle: string): https.RequestOptions => {
     const key = `${url.hostname} ${caBundle}`
@@ -72,7 +72,7 @@ function agentFor(hostname: string, caBundle: string): https.Agent {
   }
   return new https.Agent({
     keepAlive: true,
-    // Whatever NODE_TLS_REJECT_UNAUTHORIZED says: the API server has no such switch.
+    // This overrides NODE_TLS_REJECT_UNAUTHORIZED, because the API server has no such switch.
     rejectUnauthorized: true,
     ...(caBundle !== '' && { ca }),
     servername: isIP(hostname) ? '' : hostname,
@@ -98,7 +98,7 @@ async function exchange(url: URL, { review }: WireCall, options: https.RequestOp
   })
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request.on('response', resolve).on('error', reject)
-    // After a 101 that nobody asked for, Node closes the request without an error.
+    // After an unexpected 101 response, Node closes the request without an error.
     request.on('close', () => reject(new Error('EOF')))
     request.end(review && stringifyJson(review))
   })
@@ -113,7 +113,7 @@ async function exchange(url: URL, { review }: WireCall, options: https.RequestOp
 /** Go's client undoes gzip, and no other encoding. */
 function inflated(response: IncomingMessage): AsyncIterable<Buffer> {
   if (response.headers['content-encoding']?.toLowerCase() !== 'gzip') return response
-  // Errors reach whoever reads the result.
+  // The pipeline passes its errors on to the reader of the result.
   return pipeline(response, createGunzip(), () => undefined)
 }
 

@@ -37,7 +37,8 @@ export const OCI_EMPTY = { mediaType: EMPTY_TYPE, bytes: Buffer.from('{}') }
 
 /**
  * Pushes an artifact whose `subject` is the given image. On a registry without the referrers API it
- * is added to the fallback tag `sha256-<hex>` (OCI distribution spec, pushing manifests with subject).
+ * is added to the fallback tag `sha256-<hex>` (OCI distribution spec, pushing manifests with
+ * subject).
  */
 export async function attachReferrer(
   target: PushTarget,
@@ -108,8 +109,8 @@ export async function layersManifest(
 }
 
 /**
- * Asks as a verifier will. The `OCI-Subject` header of the push should tell the same, but some
- * registries send it without having the API.
+ * Calls the referrers API as a verifier would. The `OCI-Subject` header of the push is not enough,
+ * because some registries send it without having the API.
  */
 async function listsReferrers(target: PushTarget, digest: string): Promise<boolean> {
   const { status, headers } = await send(target, {

@@ -16,7 +16,7 @@ import {
 /** One registry request of a signer, milliseconds: enough to upload a large SBOM over a slow line. */
 const PUSH_TIMEOUT_MS = 120_000
 
-/** Where to push: a repository of a registry, with the login when it wants one. */
+/** A repository to push to, with credentials if the registry requires them. */
 export interface PushTarget {
   /** Base URL of the registry, such as `http://127.0.0.1:5000`. */
   url: string
@@ -28,7 +28,7 @@ export interface PushTarget {
   signal?: AbortSignal
 }
 
-/** A request of a writer. */
+/** A request to a registry during a push. */
 export interface PushRequest {
   method: 'GET' | 'POST' | 'PUT'
   /** Below `/v2/<repository>/`, or an upload's own URL. */
@@ -90,7 +90,7 @@ function connect(target: PushTarget): Connection {
     const url = new URL(request.path, `${base}/v2/${repository}/`)
     const attempt = (authorization: string | undefined) =>
       guarded(request, url, authorization, guards, context)
-    // An upload may continue at a storage service, where the login does not belong.
+    // An upload may continue at a storage service, which must not receive the credentials.
     if (url.origin !== origin) return attempt(undefined)
     const authorization = await auth.authorization(where)
     const first = await attempt(authorization)
@@ -99,7 +99,7 @@ function connect(target: PushTarget): Connection {
   }
 }
 
-/** The guarded fetch only reads, since no function writes. Method and body go in below it. */
+/** The guarded fetch supports only GET, so the method and body are set in the fetch below it. */
 async function guarded(
   { method, headers = {}, body, staysOnOrigin = false }: PushRequest,
   url: URL,
@@ -107,7 +107,7 @@ async function guarded(
   guards: GuardedFetchOptions,
   context: CallContext,
 ): Promise<GuardedResponse> {
-  // A Uint8Array is a body; the DOM type wants to know that its buffer is not shared.
+  // The cast is needed because the DOM type rejects buffers that may be shared.
   const written = { method, ...(body !== undefined && { body: body as Bytes }) }
   const fetch: FetchPort = (address, init) => guards.fetch(address, { ...init, ...written })
   const request = { url, headers, authorization, staysOnOrigin, maxBytes: MAX_MANIFEST_BYTES }

@@ -94,7 +94,7 @@ export interface PromisedEntry {
   logId: { keyId: string }
 }
 
-/** What vouches for the signature of a layer. */
+/** The verification material for the signature of a layer. */
 export interface LayerWitnesses {
   /** PEM of the signer's certificate, and of those above it. */
   certificate?: string | undefined
@@ -126,7 +126,6 @@ export function evidenceAnnotations(witnesses: LayerWitnesses): Record<string, s
   }
 }
 
-/** Serialises a value as UTF-8 JSON. */
 export function toBytes(value: object): Buffer {
   return Buffer.from(JSON.stringify(value))
 }

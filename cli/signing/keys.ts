@@ -97,7 +97,8 @@ export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
       if (hash === undefined) return signWhole(message, 'is an Ed25519 key')
       const digest = createHash(hash).update(message).digest()
       const signature = await signAs('DIGEST', digest)
-      // moto, which pipelines are tried against, ignores the message type and hashes the digest again.
+      // The moto emulator, which pipelines are tested with, ignores the message type and hashes
+      // again.
       if (!verify(hash, digest, publicKey, signature)) return signature
       return signWhole(message, 'is in an emulator that signs only whole messages')
     },

@@ -9,7 +9,6 @@ import { expectSuccess, type PushTarget, send } from './connection.ts'
 /** The pause before a manifest whose blob was not found is pushed again, milliseconds: far below `MIN_SETTLE_MS`. */
 const MANIFEST_RETRY_MS = 50
 
-/** A layer of an artifact, by its content. */
 export interface PushedLayer {
   mediaType: string
   bytes: Uint8Array
@@ -74,7 +73,6 @@ function missesBlob(response: GuardedResponse): boolean {
   )
 }
 
-/** Pushes a layer and returns its descriptor, with annotations. */
 export async function pushLayer(target: PushTarget, layer: PushedLayer): Promise<Descriptor> {
   const descriptor = await pushBlob(target, layer.bytes, layer.mediaType)
   return layer.annotations === undefined

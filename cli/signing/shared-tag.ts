@@ -7,10 +7,10 @@ import { wait } from '#shared/timeout.ts'
 import { expectSuccess, type PushTarget, send } from './connection.ts'
 import { pushManifest } from './push.ts'
 
-/** On a slow registry that wait is this many times as long as our own read and write took. */
+/** On a slow registry, `settle` waits this many times as long as our own read and write took. */
 const SETTLE_FACTOR = 4
 
-/** The longest such wait, milliseconds. */
+/** The longest wait of `settle`, milliseconds. */
 const MAX_SETTLE_MS = 10_000
 
 /** The manifest under a shared tag. */
@@ -51,8 +51,8 @@ export class SharedTag {
   }
 
   /**
-   * Waits for signers that were under way, and puts back what they dropped, ours or another's,
-   * until nothing is missing. Throws `REGISTRY_UNREACHABLE` if that does not happen.
+   * Waits for concurrent signers, and restores the entries that they overwrote until none is
+   * missing. Throws `REGISTRY_UNREACHABLE` if entries keep disappearing.
    */
   async settle(): Promise<void> {
     const { signal = new AbortController().signal } = this.#target
@@ -70,7 +70,9 @@ export class SharedTag {
     throw new AdmissionError('REGISTRY_UNREACHABLE', message)
   }
 
-  /** Throws unless the tag is absent or holds such a list: what cannot be read is not replaced. */
+  /**
+   * Throws unless the tag is absent or holds the expected list, so unknown content is not replaced.
+   */
   async #read(): Promise<{ before?: JsonObject; entries: readonly JsonValue[] }> {
     const what = `the tag ${this.#tag}`
     const response = await send(this.#target, {
@@ -94,7 +96,7 @@ export class SharedTag {
     })
     const now = Date.now()
     const pause = Math.max(MIN_SETTLE_MS, SETTLE_FACTOR * (now - started))
-    // Signers that collided must not come back at the same time.
+    // Jitter keeps signers that collided from retrying at the same time.
     this.#settledAt = now + Math.min(MAX_SETTLE_MS, pause * (1 + Math.random() / 2))
   }
 

@@ -41,8 +41,8 @@ export interface ServedKind {
   custom?: { definition: JsonObject; version: JsonObject }
   /**
    * The object as the API server would encode it after decoding it: unknown fields dropped and
-   * listed, empty ones omitted, quantities canonical. Throws `DecodeError`. Whatever the value shares
-   * with `decoded`, an earlier result, is not read again.
+   * listed, empty ones omitted, quantities canonical. Throws `DecodeError`. Whatever the value
+   * shares with `decoded`, an earlier result, is not read again.
    */
   decode(value: JsonObject, decoded?: JsonObject): { object: JsonObject; unknownFields: string[] }
   /**

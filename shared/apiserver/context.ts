@@ -36,7 +36,7 @@ export interface RequestAttributes {
 /** What every stage may read and report during one request. */
 export interface ChainContext {
   readonly cluster: ClusterState
-  /** False if nobody reads the values of expressions. */
+  /** False if the values of expressions are not needed. */
   readonly isTraced?: boolean
   /** Simulated time, in epoch milliseconds. */
   now(): number
@@ -52,9 +52,9 @@ export interface ChainContext {
   annotate(key: string, value: string): void
   /** Records a guess that the verdict rests on, and what input would replace it. */
   assume(text: string): void
-  /** The request as a mutating policy's expressions get it, for whoever watches what they read. */
+  /** Lets an observer replace the request that a mutating policy's expressions read. */
   shown?(request: RequestAttributes): RequestAttributes
-  /** Counts the cost of an expression. Throws 504 once no API server would have had the time. */
+  /** Adds the cost of an expression. Throws 504 once a real API server would have timed out. */
   charge?(cost: number): void
 }
 

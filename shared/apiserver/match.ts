@@ -148,7 +148,7 @@ function namespaceMismatch(
   const isNamespace = resource.gvr.resource === NAMESPACES.resource
   if (selectsAll(selector) || (name === '' && !isNamespace)) return undefined
   if (!context.cluster.isComplete && !isNamespace) {
-    // Whatever the name decides needs no guess about the other labels.
+    // Terms that the namespace's name decides need no assumption about its other labels.
     const unmet = unmetTerm(
       onlyName(selector),
       { [NAMESPACE_NAME_LABEL]: name },
@@ -163,7 +163,7 @@ function namespaceMismatch(
   return unmet && `namespaceSelector needs ${unmet}`
 }
 
-/** The first term that does not hold, and the label that it met. */
+/** Returns the first term that does not match, and the label's actual value. */
 function unmetTerm(selector: LabelSelector, labels: Labels, holder: string): string | undefined {
   const equalities = Object.entries(selector.matchLabels ?? {}).map(([key, value]) => ({
     key,

@@ -11,7 +11,7 @@ export class Reinvocation {
   isRequested = false
   readonly #ran = new Set<string>()
   readonly #waiting = new Set<string>()
-  /** By whose change each became due. */
+  /** Maps each mutator that must run again to the mutator whose change caused that. */
   readonly #due = new Map<string, string>()
   #output: JsonObject | null = null
 
@@ -35,7 +35,9 @@ export class Reinvocation {
     if (reinvocationPolicy === 'IfNeeded') this.#waiting.add(id)
   }
 
-  /** Whose change makes a mutator run again; undefined in the first round. */
+  /**
+   * Returns the mutator whose change causes this one to run again; undefined in the first round.
+   */
   dueTo(id: string): string | undefined {
     return this.round === 1 ? this.#due.get(id) : undefined
   }

@@ -24,9 +24,9 @@ export type StepOutcome =
   | 'denied'
   /** An error that refuses the request. */
   | 'failed'
-  /** An error that `failurePolicy: Ignore` forgives. */
+  /** An error that `failurePolicy: Ignore` ignores. */
   | 'ignored'
-  /** A webhook that could not be asked. */
+  /** A webhook that could not be called. */
   | 'unknown'
 
 /** One value that was added (no `before`), removed (no `after`) or replaced. */

@@ -69,7 +69,7 @@ export interface ChainPorts {
 }
 
 export interface ChainResult {
-  /** `undecided`: nothing refused the request, but a webhook could not be asked. */
+  /** `undecided`: nothing refused the request, but a webhook could not be called. */
   verdict: 'admitted' | 'refused' | 'undecided'
   /** The HTTP status. Reason and message are empty unless the request was refused. */
   status: ServerStatus
@@ -99,7 +99,9 @@ export interface ChainOptions {
   plugins?: readonly AdmissionPlugin[] | undefined
 }
 
-/** The admission chain of one cluster. It stores nothing: every request meets the same cluster. */
+/**
+ * The admission chain of one cluster. It stores nothing, so every request sees the same cluster.
+ */
 export interface AdmissionChain {
   cluster: ClusterState
   /** `state` stands in for `cluster`. It may hold other objects, but not other CRDs, webhooks or policies. */

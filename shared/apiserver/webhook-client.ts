@@ -36,12 +36,12 @@ export type HookReply = {
   /** No response, in Go's words: `EOF`, `dial tcp …: connect: connection refused`. */
   | { type: 'failure'; message: string; ms: number }
   | { type: 'timeout' }
-  /** There is no way to ask this webhook. The chain goes on, but cannot end with `admitted`. */
+  /** This webhook cannot be called. The chain continues, but cannot end with `admitted`. */
   | { type: 'unknown'; reason: string }
 )
 
 /**
- * Answers calls in place of the network, and never throws. The chain's clock advances by the `ms`
- * of a reply; one that reaches `timeoutMs` counts as a timeout.
+ * Handles webhook calls in place of the network, and never throws. The chain's clock advances by
+ * the `ms` of a reply; a reply that reaches `timeoutMs` is a timeout.
  */
 export type WebhookClient = (call: HookCall) => Promise<HookReply>

@@ -4,8 +4,8 @@ type Candidate = readonly [word: string, description: string]
 type Offer = 'files' | 'folders' | readonly Candidate[]
 
 /**
- * What may stand in place of the last of `words`, read from the commands' own definitions. The first
- * line is `files`, `folders` or `words`; each further one is a word, a tab and its description.
+ * Returns the completions for the last of `words`, from the commands' own definitions. The first
+ * line is `files`, `folders` or `words`; each further line is a word, a tab and its description.
  */
 export function candidates(program: Command, words: readonly string[]): string {
   const current = words.at(-1) ?? ''

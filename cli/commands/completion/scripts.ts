@@ -1,6 +1,6 @@
-// Each script hands the words up to the cursor to `countersign __complete`, with `--name=value` as
-// two words. `candidates.ts` says what comes back. Paths are left to the shell, which knows how to
-// quote and expand them.
+// Each script passes the words up to the cursor to `countersign __complete`, with `--name=value` as
+// two words; `candidates.ts` describes the output. The shell completes paths itself, because it
+// knows how to quote and expand them.
 
 const BASH = `# Completion of countersign for bash.
 _countersign() {

@@ -30,7 +30,7 @@ export interface LintResult {
   /** The keys of the valid policies, which autogen variants share. */
   policies: ReadonlySet<string>
   diagnostics: readonly LintDiagnostic[]
-  /** No findings: a project has to pass `--strict` before a cloud can give it an address. */
+  /** These are notes, not findings: a project must pass `--strict` before it has an endpoint. */
   placeholders: readonly Diagnostic[]
 }
 
@@ -107,21 +107,20 @@ async function defaultLoadOptions(): Promise<LoadOptions> {
   return { ...(await loadTrust([], '', now)).options, now }
 }
 
-/** The parsed config, or its diagnostics. */
 export async function lintConfig(
   file: string,
 ): Promise<{ read: ConfigFiles | undefined; diagnostics: LintDiagnostic[] }> {
   try {
     return { read: await readConfig(file), diagnostics: [] }
   } catch (thrown) {
-    // An error without errors means that the file was unreadable.
+    // An error without diagnostics means that the file was unreadable.
     if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) throw thrown
     const diagnostics = thrown.errors.map((error) => toDiagnostic(error, 'error', 'CONFIG_INVALID'))
     return { read: undefined, diagnostics }
   }
 }
 
-/** What is wrong between a config and its own policy folder, whichever files were asked about. */
+/** Checks the references between a config and its policy folder, whichever files are linted. */
 export async function lintReferences(file: string): Promise<LintDiagnostic[]> {
   try {
     return (await lintFiles([], file)).diagnostics.filter(
@@ -135,7 +134,6 @@ export async function lintReferences(file: string): Promise<LintDiagnostic[]> {
   }
 }
 
-/** Cross-checks the config against the policies. */
 async function deploymentDiagnostics(
   file: string,
   read: ConfigFiles | undefined,
@@ -174,7 +172,6 @@ export function toDiagnostic(
   return { severity, code, ...at, message: inside === '' ? message : rest }
 }
 
-/** Deduplicates diagnostics and sorts them by file and position. */
 export function inOrder(diagnostics: readonly LintDiagnostic[]): LintDiagnostic[] {
   const texts = new Map(diagnostics.map((diagnostic) => [JSON.stringify(diagnostic), diagnostic]))
   return [...texts.values()].sort(

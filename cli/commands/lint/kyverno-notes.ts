@@ -14,7 +14,6 @@ import type { PolicyError } from '#shared/policy/types.ts'
 interface UnenforcedField {
   /** `*` stands for every item of a list. */
   path: readonly string[]
-  /** The note for this value, if it needs one. */
   note: (value: unknown) => string | undefined
 }
 

@@ -17,9 +17,9 @@ import { isBelow, sortOut } from './sort-out.ts'
 const OUTSIDE = "is not deployed: it is outside the config's policy folder"
 
 /**
- * Lints whatever the paths hold: a config with its policies, tests, and policies by themselves.
- * A config that is only the nearest one gives way to that of the paths.
- * Throws `CONFIG_INVALID` or `POLICY_INVALID` if the input cannot be read at all.
+ * Lints everything in the paths: a config with its policies, tests, and standalone policies. A
+ * config in the paths takes precedence over one that was found by searching. Throws
+ * `CONFIG_INVALID` or `POLICY_INVALID` if the input cannot be read at all.
  */
 export async function lintPaths(
   paths: readonly string[],
@@ -42,12 +42,12 @@ export async function lintPaths(
     results.flatMap((each) => each.files).map((each) => [path.resolve(each.file), each]),
   )
   const diagnostics = [
-    // A config is checked even if the paths hold nothing to be read with it.
+    // The config is checked even if the paths contain no policies.
     ...(results.length === 0 && named !== undefined ? (await lintConfig(named)).diagnostics : []),
     ...results.flatMap((each) => each.diagnostics),
     ...notes.map((note): LintDiagnostic => ({ severity: 'warning', ...note })),
   ]
-  // A config that the user names may be there for its keys alone.
+  // A config that the user names may be needed only for its keys.
   const isWhole = settings !== undefined && paths.some((each) => isSame(each, settings.policies))
   if (named !== undefined && configs.length === 0 && (isNearest || isWhole)) {
     diagnostics.push(...(await lintReferences(named)))
@@ -65,7 +65,7 @@ function isSame(a: string, b: string): boolean {
   return path.relative(a, b) === ''
 }
 
-/** The files in the folder of each test, and all others. */
+/** Groups the files by the test whose folder they are in. All other files form one group. */
 function byTest(files: readonly string[], tests: readonly string[]): string[][] {
   const deepestFirst = tests.map((test) => path.dirname(test)).sort((a, b) => b.length - a.length)
   const groups = new Map<string | undefined, string[]>()

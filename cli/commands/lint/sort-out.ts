@@ -12,23 +12,23 @@ import { own } from '#shared/policy/document/shape.ts'
 import { isToolFile } from '../scan/sources/known.ts'
 import { isWithin } from '../scan/sources/paths.ts'
 
-/** What the paths given to `lint` hold. */
+/** The files in the paths given to `lint`, by role. */
 export interface SortedPaths {
-  /** Each stands for itself and its policy folder. */
+  /** Each config is linted together with its policy folder. */
   configs: string[]
   tests: string[]
   /** Files and folders to be read as policies. */
   policies: string[]
-  /** Policies in a project that neither its policy folder nor a test has. */
+  /** Policies in a project that are in neither its policy folder nor a test. */
   outside: string[]
-  /** Files whose names keep them from being read. */
+  /** Files that are skipped because of their names. */
   unread: string[]
 }
 
 type Role = 'config' | 'test' | 'tool' | 'policy' | 'other'
 
 const CONFIG_NAME = /^countersign\.ya?ml$/i
-/** One alone says little: a test has `policies` too. */
+/** One of these keys is not enough to identify a config: a test has `policies` too. */
 const CONFIG_KEY = /^(policies|endpoint|outcomes|clusters):/gm
 const TEST_NAME = /^kyverno-test\.ya?ml$/i
 /** Installed packages and the working folders of tools. Hidden folders may be those of a mounted volume. */
@@ -36,8 +36,8 @@ const TOOL_FOLDER = /^(node_modules|cdk\.out|\.(git|github|serverless|wrangler|c
 const KIND = /\bkind["']?\s*:\s*["']?(\w+)/g
 
 /**
- * Tells a project's config, tests and other files from its policies. What lies in `policyFolder` is
- * all taken for policies, as `build` takes it. Throws `POLICY_INVALID` for an unreadable folder.
+ * Separates a project's config, tests and other files from its policies. As in `build`, every file
+ * in `policyFolder` is a policy. Throws `POLICY_INVALID` for an unreadable folder.
  */
 export async function sortOut(
   paths: readonly string[],
@@ -98,7 +98,10 @@ async function roleOf(file: string, name: string): Promise<Role> {
   return isToolFile(name, text) ? 'tool' : 'other'
 }
 
-/** Unparsed, so that a damaged policy counts. Tests and reports name the kind too, further in. */
+/**
+ * Matches the text, so that a policy with a syntax error is found too. Tests and reports also
+ * mention the kind, but indented.
+ */
 function holdsPolicy(text: string): boolean {
   const hasGroup = /apiVersion["']?\s*:\s*["']?policies\.kyverno\.io/.test(text)
   return [...text.matchAll(KIND)].some(
@@ -112,12 +115,12 @@ function isConfig(name: string, text: string): boolean {
   return CONFIG_NAME.test(name) || (text.match(CONFIG_KEY) ?? []).length > 1
 }
 
-/** A broken config is taken to name the usual folder, so that its policies do not count as outside. */
+/** An invalid config defaults to `policies/`, so that those files are not reported as outside. */
 async function policyFolderOf(config: string): Promise<string> {
   return (await readPolicySettings(config))?.policies ?? path.join(path.dirname(config), 'policies')
 }
 
-/** The paths that a test names as policies, and all that belong to it: its folder and what any field names. */
+/** Returns the policy paths of a test, and all its paths: its folder and those in any field. */
 async function namedBy(test: string): Promise<{ policies: string[]; all: string[] }> {
   const value = readDocuments(await textOf(test)).documents[0]?.value
   const fields = isRecord(value) ? value : {}

@@ -7,14 +7,14 @@ import type { Markup } from '#shared/reports/html/template.ts'
 interface PageParts {
   title: string
   body: Markup
-  /** Files of `cli/pages`, beyond those that a trace needs. */
+  /** Style sheets in `cli/pages`, in addition to those of the trace. */
   styles?: readonly string[]
   script?: string
 }
 
 const TRACE_STYLES = ['trace/report.css', 'trace/timeline.css']
 
-/** A page that needs no other file. */
+/** Renders a self-contained HTML page. */
 export async function htmlDocument({
   title,
   body,

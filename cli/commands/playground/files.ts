@@ -15,7 +15,7 @@ const PANES = [
 
 export type PlaygroundFiles = Partial<Record<(typeof PANES)[number][0], string[]>>
 
-/** The text of each editor. Errors in it are for the page to underline. Throws `CONFIG_INVALID`. */
+/** Reads the text of each editor. The page reports errors in it. Throws `CommandError`. */
 export async function readPanes(io: Io, files: PlaygroundFiles) {
   const reader = new PathReader(io, Object.values(files).flat())
   const state: PlaygroundState = {}

@@ -14,14 +14,14 @@ import { attestationsOf } from '#shared/policy/document/attestations.ts'
 import { SIGN_PREDICATE, STATEMENT_TYPES } from '#shared/signature/statement.ts'
 import type { SigningOptions } from './options.ts'
 
-/** The escapes of JSON. The group is a surrogate without its partner, as in a text that was cut. */
+/** Matches JSON escapes. The group captures an unpaired surrogate, as in a truncated text. */
 const ESCAPES = /\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)/gi
 
 /** What a signer says about an image. */
 export interface Claim {
   command: 'sign' | 'attest'
   predicateType: string
-  /** Set if a signature with these annotations says the same, so that one is enough. */
+  /** Set if an existing signature with these annotations makes a new one unnecessary. */
   repeats?: { annotations: Record<string, string> }
   /** The bytes to sign: an in-toto statement, or for the `.sig` tag cosign's own payload. */
   payload(image: { name: string; digest: string }): Buffer
@@ -59,7 +59,7 @@ export async function attestationClaim(
     predicateType,
     payload({ name, digest }) {
       const header = JSON.stringify(statementHeader(name, digest, predicateType))
-      // As text: parsing and printing it would round large numbers.
+      // The predicate is inserted as text, because parsing it would round large numbers.
       return Buffer.from(`${header.slice(0, -1)},"predicate":${predicate}}`)
     },
   }
@@ -78,7 +78,7 @@ function annotationsOf(pairs: readonly string[]): Record<string, string> {
   return annotations
 }
 
-/** Expands the names that policies know. A single other word is a typo, which no policy would find. */
+/** Expands cosign's short names. Any other single word is a typo that no policy would match. */
 function predicateTypeOf(type: string): string {
   const [expanded] = attestationsOf([{ name: '', intoto: { type } }])
   const full = expanded !== undefined && 'intoto' in expanded ? expanded.intoto : type
@@ -110,7 +110,7 @@ function predicateOf(
   return text.trim()
 }
 
-/** As strict as those who read it: an attestation that they refuse would supersede the good ones. */
+/** Parses as strictly as verifiers do: an unreadable attestation would supersede valid ones. */
 function objectIn(file: string, text: string): JsonObject {
   const refused = (why = '') =>
     badInput(`${file} is not a JSON object${why}; --type custom takes any text`)

@@ -24,7 +24,7 @@ export interface SigningSubject {
   /** `registry/repository`. */
   name: string
   descriptor: Descriptor
-  /** Where its signature goes. */
+  /** The repository that receives its signature. */
   store: Repository
   target: PushTarget
 }

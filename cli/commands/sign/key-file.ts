@@ -5,7 +5,7 @@ import { type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_SCRYPT_BYTES } from '#shared/limits/signing.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
-/** Passes of scrypt over that memory: cosign makes one. */
+/** The most scrypt passes (parameter `p`) that a key file may ask for. cosign uses one. */
 const MAX_SCRYPT_PASSES = 16
 
 const COSIGN_KEY = /-----BEGIN ENCRYPTED (?:SIGSTORE|COSIGN) PRIVATE KEY-----([^-]*)-----END/
@@ -13,7 +13,7 @@ const ENCRYPTED_PEM = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRY
 /** A PEM block without headers. */
 const BLOCK = /(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s]+)(-----END [A-Z0-9 ]+-----)/g
 
-/** What a text that gives no key holds instead, by a part of it. */
+/** Maps a marker in an unusable key file to a description of its content. */
 const UNFIT: readonly (readonly [string, string])[] = [
   ['OPENSSH PRIVATE KEY-----', "a key in OpenSSH's format, expected PKCS #8, SEC 1 or PKCS #1"],
   ['PRIVATE KEY-----', 'a truncated or damaged private key'],
@@ -36,7 +36,7 @@ export async function openPrivateKey(
     const { salt, nonce, ciphertext, cost } = readBox(boxed, name)
     const secret = await password()
     return orInvalid(wrongPassword, () => {
-      // Twice the bound, which scrypt's own buffers would exceed by a little.
+      // The limit is doubled, because scrypt's own buffers would slightly exceed it.
       const boxKey = scryptSync(secret, salt, 32, { ...cost, maxmem: 2 * MAX_SCRYPT_BYTES })
       const key = Buffer.from(xsalsa20poly1305(boxKey, nonce).decrypt(ciphertext))
       return createPrivateKey({ key, format: 'der', type: 'pkcs8' })
@@ -50,7 +50,7 @@ export async function openPrivateKey(
   return orInvalid(`${name} holds ${found}`, () => createPrivateKey(text))
 }
 
-/** The variables of CI systems and YAML files indent a key, or turn its line ends into spaces or `\n`. */
+/** Restores line breaks: CI variables and YAML indent a key, or turn them into spaces or `\n`. */
 function withOwnLines(text: string): string {
   return text
     .replace(/(?:\\r)?\\n/g, '\n')

@@ -24,9 +24,9 @@ const CURVE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
 }
 
 /**
- * The key that `--key` names. One from a file hashes with SHA-256, which is what `cosign verify` and
- * Rekor v1 try whatever the curve; Rekor v2 wants the hash of the curve, and KMS always takes that.
- * Throws `KEY_INVALID`, `CommandError`, or as KMS calls do.
+ * Opens the key that `--key` names. A key file hashes with SHA-256, which `cosign verify` and Rekor
+ * v1 expect for every curve. Rekor v2 and KMS use the hash of the curve. Throws `KEY_INVALID`,
+ * `CommandError`, or the errors of KMS calls.
  */
 export async function openKey(
   io: Io,
@@ -44,7 +44,7 @@ export async function openKey(
   return checkedKey(localSigner(privateKey, isForRekor2 ? hashOfCurve : 'sha256'))
 }
 
-/** The signer, which now verifies each signature that it makes: an alias may move between two calls. */
+/** Wraps a signer to verify each of its signatures, because a KMS alias may move between calls. */
 export async function checkedKey(signer: KeySigner): Promise<SigningKey> {
   const spki = new Uint8Array(signer.publicKey.export({ type: 'spki', format: 'der' }))
   const verifying = await importVerifyingKey(spki)
@@ -85,7 +85,7 @@ async function keyInKms(io: Io, text: string, options: KeyOptions): Promise<KeyS
     named?.region ??
     options.region ??
     (io.env.AWS_REGION || io.env.AWS_DEFAULT_REGION || (await profileRegion()))
-  // Whoever types the reference chooses its endpoint, unlike the author of a policy.
+  // The user typed this reference, so its endpoint is trusted, unlike one in a policy.
   const own = named?.endpoint === undefined ? [] : [`https://${named.endpoint}`]
   const key = resolveKmsKey(text, { region, endpoints: [...(options.kmsEndpoint ?? []), ...own] })
   return kmsSigner({ ...key, env: io.env, signal: io.signal })

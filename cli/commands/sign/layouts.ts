@@ -23,7 +23,7 @@ import type { Claim } from './claim.ts'
 import type { SigningSubject } from './images.ts'
 import { timestampOf, timestampWitness } from './sigstore/timestamp.ts'
 
-/** Who signs, and the services that see it. */
+/** The signer, with the logs and timestamp authorities that record its signatures. */
 export interface Signatory {
   signer: Signer
   /** Names a plain key in a Sigstore bundle. */
@@ -33,17 +33,17 @@ export interface Signatory {
   signal: AbortSignal
 }
 
-/** A signature that the services have seen, and the registry not yet. */
+/** A signature that has been logged and timestamped, but not yet pushed. */
 export interface MadeSignature {
   /** DER. */
   certificate: Uint8Array | undefined
-  /** Its place in each log. */
+  /** Its index in each log. */
   logIndexes: readonly string[]
   verify(expected: Expectation): Promise<BundleVerdict>
   attach(): Promise<Attached>
 }
 
-/** What cosign 3 writes: a Sigstore bundle with a DSSE envelope, as a referrer of the image. */
+/** Signs as cosign 3 does: a Sigstore bundle with a DSSE envelope, as a referrer of the image. */
 export async function signAsBundle(
   { name, descriptor, target }: SigningSubject,
   claim: Claim,
@@ -74,7 +74,7 @@ export async function signAsBundle(
   }
 }
 
-/** What cosign 2 writes: one more layer under the image's `.sig` or `.att` tag. */
+/** Signs as cosign 2 does: one more layer under the image's `.sig` or `.att` tag. */
 export async function signAsLayer(
   { name, descriptor: { digest }, target }: SigningSubject,
   claim: Claim,

@@ -3,7 +3,7 @@ import type { Io } from '#cli/common/io.ts'
 import { ecrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 
-/** The logins of a signer: Docker's, then for ECR the AWS credentials at hand. */
+/** Uses Docker's credentials, and for ECR falls back to the available AWS credentials. */
 export async function signerLogins(io: Io, note: (text: string) => void): Promise<CredentialsPort> {
   const docker = await dockerLogins(io, note)
   const amazon = oncePerHost(async (host) => {

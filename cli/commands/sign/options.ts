@@ -5,7 +5,7 @@ import type { Format } from '#cli/common/io.ts'
 import { formatOption } from '#cli/common/output.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 
-/** The options that say which Sigstore services see a signature. */
+/** The options that select the Sigstore services. */
 export interface ServiceOptions {
   tlogUpload?: boolean
   signingConfig?: string
@@ -19,7 +19,7 @@ export interface ServiceOptions {
   yes?: true
 }
 
-/** The options that say who signs without a key. */
+/** The options for the identity of keyless signing. */
 export interface IdentityOptions {
   identityTokenFile?: string
   browser?: true
@@ -47,7 +47,7 @@ export interface SigningOptions extends ServiceOptions, IdentityOptions, KeyOpti
   isNearestConfig?: boolean
   plainHttp?: string[]
   tokenHost?: string[]
-  /** Known only to be refused. */
+  /** These options exist only so that they can be rejected with a hint. */
   password?: string
   identityToken?: string
   output: Format
@@ -72,7 +72,7 @@ export function withSigningOptions(command: Command): Command {
     configOption('optional', 'the config to read registries.plainHttp from'),
     repeatable('--token-host <host>', "another host that may receive the registry's credentials"),
     formatOption(),
-    // Refused with what to use instead.
+    // These are rejected with a message that names the alternative.
     new Option('--password <secret>').hideHelp(),
     new Option('--identity-token <secret>').hideHelp(),
   ]

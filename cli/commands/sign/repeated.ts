@@ -7,7 +7,7 @@ import type { SigningSubject } from './images.ts'
 import type { SigningKey } from './key.ts'
 import type { SigningOptions } from './options.ts'
 
-/** A signature that is about to be made with a key, and that no service will see. */
+/** A key-based signature that is about to be made, without a log entry or timestamp. */
 export interface Intended {
   key: SigningKey
   annotations: Record<string, string>
@@ -15,8 +15,8 @@ export interface Intended {
 }
 
 /**
- * True if the image has a signature in this layout that passes wherever the intended one would. The
- * verifier decides, so that nothing forged can stand in for it. If it cannot tell, the answer is no.
+ * True if the image already has an equivalent signature in this layout. The real verifier decides,
+ * so a forged signature is not accepted. An inconclusive result is false.
  */
 export async function isSignedAlready(
   { reference, store, descriptor }: SigningSubject,

@@ -6,13 +6,13 @@ import { type NamedImage, pinnedOf, type SigningSubject } from './images.ts'
 import type { SigningOptions } from './options.ts'
 import type { PushedSignature } from './signing.ts'
 
-/** What became of one manifest. One without an outcome was skipped, because another failed. */
+/** The result for one manifest. A manifest without one was skipped, because another failed. */
 type Outcome =
   | { status: 'signed'; signature: PushedSignature }
   | { status: 'unchanged' }
   | { status: 'failed'; reason: string }
 
-/** Tells people of each manifest on standard error, and in the end programs on standard output. */
+/** Prints progress on standard error, and the final result for scripts on standard output. */
 export class SigningReport {
   readonly #io: Io
   readonly #claim: Claim
@@ -46,7 +46,7 @@ export class SigningReport {
     return [...this.#outcomes.values()].some((outcome) => outcome.status === status)
   }
 
-  /** As text, only a line for each named image that is done with all below it: pipelines read it. */
+  /** Text output has one line for each completely signed image, because pipelines read it. */
   print(images: readonly NamedImage[], { layout, output }: SigningOptions): void {
     const described = images.map(({ subject, below }) => ({
       image: subject.reference.text,
@@ -77,7 +77,7 @@ export class SigningReport {
   }
 }
 
-/** Says what an error of the registry calls for, as the end of its message. */
+/** Returns a hint to append to the message of a registry error. */
 export function hintOf(reason: string): string {
   if (reason.includes('its token service is at')) return '; allow that host with --token-host'
   if (reason.endsWith('there is no credential for it')) return '; log in with docker login'

@@ -41,8 +41,8 @@ export async function signImages(
 }
 
 /**
- * A log entry cannot be taken back, so whatever can be checked is checked for all images first: the
- * options, the key, that they exist, and the right to push.
+ * Log entries are permanent, so everything is checked for all images before signing: the options,
+ * the key, that the images exist, and push permission.
  */
 async function signAll(
   io: Io,
@@ -98,7 +98,7 @@ async function planOf(io: Io, claim: Claim, options: SigningOptions): Promise<Si
   }
 }
 
-/** Signs in order up to the first error, and then sees to it that what was pushed stays listed. */
+/** Signs in order until the first error, then checks that shared tags still list the signatures. */
 async function signEach(
   subjects: readonly SigningSubject[],
   sign: (subject: SigningSubject) => Promise<PushedSignature>,

@@ -8,8 +8,8 @@ import { MAX_SECRET_BYTES } from '#shared/limits/signing.ts'
 import type { SigningOptions } from './options.ts'
 
 /**
- * The secret in a file, a pipe or, for `-`, standard input, without the end of its last line. Errors
- * name the option and not the file, in whose place the secret itself may have been given.
+ * Reads a secret from a file, a pipe or `-`, without its final line break. Errors name the option
+ * and not the file, in case the user passed the secret itself as the file name.
  */
 export async function readSecret(io: Io, option: string, file: string): Promise<string> {
   try {

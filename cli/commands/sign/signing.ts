@@ -19,7 +19,7 @@ import type { SigstoreInstance } from './sigstore/instance.ts'
 import { logWitness } from './sigstore/rekor.ts'
 import { certifiedSigner, plainSigner } from './sigstore/signer.ts'
 
-/** What is the same for every image of a run. */
+/** The settings shared by all images of a run. */
 export interface SigningPlan {
   claim: Claim
   key: SigningKey
@@ -31,7 +31,7 @@ export interface SigningPlan {
 
 /** A signature in the registry. */
 export interface PushedSignature extends Attached {
-  /** What a keyless policy has to name. */
+  /** The identity that a keyless policy must match. */
   identity?: { subject: string; issuer: string }
   logEntries: readonly { url: string; logIndex: string }[]
 }
@@ -77,8 +77,8 @@ export async function createSigning(
 }
 
 /**
- * Rekor v1 checks an envelope with SHA-256 alone. Of a `.sig` payload it gets only the SHA-256, which
- * it takes for P-256 and RSA keys.
+ * Rekor v1 verifies envelopes with SHA-256 only. For a `.sig` payload it receives only the SHA-256
+ * digest, which it accepts for P-256 and RSA keys.
  */
 function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
   if (!instance.logs.some(({ version }) => version === 1)) return
@@ -92,7 +92,7 @@ function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
   }
 }
 
-/** Every log that was asked has to be in the trusted root. Any identity will do: it is the signer's own. */
+/** Every log that was used must be in the trusted root. Any identity is accepted: it is our own. */
 async function expectationOf({
   key,
   token,

@@ -35,11 +35,9 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 
-/** The default name of test files. */
 export const TEST_FILE = 'kyverno-test.yaml'
 const SIDE_FILE = 'countersign-test.yaml'
 
-/** The statuses that a test can expect. */
 const EXPECTATIONS = ['pass', 'fail', 'skip', 'error', 'warn'] as const
 export type ExpectedStatus = (typeof EXPECTATIONS)[number]
 
@@ -209,7 +207,7 @@ export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
   const { text: content } = await readText(file, 'CONFIG_INVALID')
   const { documents, errors: syntax } = readDocuments(content)
   const [document, ...more] = documents
-  // A no-break space or its kin is named in place of the errors that follow from it.
+  // A look-alike character, such as a no-break space, is reported instead of the errors it causes.
   const refusal = (errors: readonly Diagnostic[]) => {
     const lookalikes = readLookalikes(content).errors.map(placed)
     return invalid(file, lookalikes.length > 0 ? lookalikes : errors)

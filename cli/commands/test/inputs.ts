@@ -19,7 +19,6 @@ import {
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 import { readShaped, type TestDocument, valuesFields } from './document.ts'
 
-/** The contents of the files that a test refers to. */
 export interface Inputs {
   policies: readonly { name: string; text: string }[]
   /** Objects to be created, lists expanded. */
@@ -145,7 +144,7 @@ function namespacesOf({
     kind: 'Namespace',
     metadata: { name, labels: { 'kubernetes.io/metadata.name': name, ...labels } },
   }))
-  // Kyverno reads these into a typed list, so they need not say what they are.
+  // Kyverno reads these into a typed list, so they need no `apiVersion` or `kind`.
   const whole = namespaces.map((each) =>
     isRecord(each) ? { apiVersion: 'v1', kind: 'Namespace', ...each } : each,
   )

@@ -94,7 +94,7 @@ class Layout {
       'content-length': `${bytes.length}`,
       'docker-content-digest': digest,
     }
-    // A Buffer is a body; the DOM type wants to know that its memory is not shared.
+    // The cast is needed because the DOM type rejects buffers that may be shared.
     return new Response(bytes as Uint8Array<ArrayBuffer>, { headers })
   }
 
@@ -172,7 +172,7 @@ interface Parsed {
   manifests?: LayoutEntry[]
 }
 
-/** The members of a manifest or index that layouts use; undefined for what is no JSON. */
+/** Parses the members of a manifest or index that layouts use; undefined for invalid JSON. */
 export function parsed(bytes: Uint8Array | undefined): Parsed | undefined {
   try {
     // Not validated: these are the test author's files, and a wrong shape reads as not found.

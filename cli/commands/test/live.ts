@@ -64,7 +64,7 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
       ...config.registries,
       plainHttp: plainHttpHosts,
       allow: allowedHosts,
-      // Whoever runs a command after a push wants to hear about that push.
+      // Tags are not cached, so that a command sees an image that was just pushed.
       tagCacheSeconds: 0,
     }
     const live = createLive({ ...config, registries }, platform, kmsFrom(platform))
@@ -97,7 +97,7 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
   return { live, notes: logins.notes, ...(http !== undefined && { http }) }
 }
 
-/** The hosts that the registry client may ask, and the fetch that it asks them with. */
+/** Returns the hosts that the registry client may contact, and the fetch to use. */
 async function reachOf({ fetch, config, plainHttp, layouts: folder, offline }: TestClientOptions) {
   const named = {
     plainHttpHosts: [...(config?.registries.plainHttp ?? []), ...plainHttp],

@@ -22,7 +22,7 @@ interface Destination {
  * `<folder>/<registry>/<repository>`. Requests, tokens and headers are not recorded.
  */
 export function recordingFetch(folder: string, fetch: FetchPort): FetchPort {
-  /** By the address that a redirect named: what was asked for, once for each request sent there. */
+  /** Maps a redirect's target URL to the destinations of the requests that were sent there. */
   const redirected = new Map<string, Destination[]>()
   let writing = Promise.resolve()
   return async (address, init) => {

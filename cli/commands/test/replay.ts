@@ -19,8 +19,8 @@ function isHost(name: string): boolean {
 }
 
 /**
- * A recorded host is allowed so that its layouts can be read. That must not open the network: what
- * has no layout is held against the hosts that the user named.
+ * Recorded hosts are allowed only so that their layouts can be read. Requests without a layout are
+ * checked against the hosts that the user allowed.
  */
 export function keptToLayouts(
   fetch: FetchPort,

@@ -6,7 +6,6 @@ import { type JunitCase, writeJunit } from '#shared/reports/junit.ts'
 import type { Row } from './judge.ts'
 import type { TestRun } from './run.ts'
 
-/** Counts across all tests. */
 export interface Totals {
   passed: number
   failed: number
@@ -18,7 +17,6 @@ export interface Totals {
   skipped: number
 }
 
-/** Counts rows and tests. */
 export function totalsOf(tests: readonly TestRun[]): Totals {
   const rows = tests.flatMap((test) => test.rows)
   return {

@@ -28,7 +28,6 @@ const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   'ValidatingWebhookConfiguration',
 ])
 
-/** Irregular plurals. */
 const PLURALS: Readonly<Record<string, string>> = { Endpoints: 'endpoints' }
 
 /** The AdmissionRequest that the API server would send for creating this object. */
@@ -44,7 +43,6 @@ export function payloadOf(payload: JsonObject): AdmissionRequest {
   return toAdmissionRequest({ operation: 'CREATE', object: payload })
 }
 
-/** `metadata` of an object, empty where there is none. */
 export function metadataOf(object: JsonObject): JsonObject {
   const metadata = getOwn(object, 'metadata')
   return isJsonObject(metadata) ? metadata : {}

@@ -20,7 +20,6 @@ export interface TrustReport {
   notes: readonly string[]
 }
 
-/** Formats a report: status, changes, metadata versions and warnings. */
 export function trustText(io: Io, report: TrustReport): string {
   const { bold, dim, green, red, yellow } = io.colors
   const { mirror, file, status, reason, changes, metadata, notes } = report

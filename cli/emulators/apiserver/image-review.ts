@@ -77,8 +77,8 @@ const CACHE_ENTRIES = 1024
 const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 500, 504])
 
 /**
- * Emulates ImagePolicyWebhook. The plugins that the result makes share one response cache, and each
- * tells its listener what it asked.
+ * Emulates ImagePolicyWebhook. Returns a factory of plugins, which share one response cache and
+ * report each call to their listener.
  */
 export function createImagePolicyWebhook(
   options: ImagePolicyWebhookOptions,

@@ -5,7 +5,7 @@ import { KmsError } from './error.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'
 
-/** An injected error, for one operation or for all. */
+/** An injected failure, for one operation or for all. */
 export type InjectedKmsFailure = { operation?: string } & (
   | { kind: 'throttle'; times: number }
   | { kind: 'error'; type: string; times: number }
@@ -31,7 +31,7 @@ export interface KmsEmulator {
   createKey(request: KeyRequest & { alias?: string; account?: string }): Promise<LocalKey>
   /** The replica in this region of a multi-region key of another emulator. */
   replicate(primary: LocalKey): LocalKey
-  /** Injects an error, or removes all with undefined. */
+  /** Injects a failure, or removes it with undefined. */
   fail(error: InjectedKmsFailure | undefined): void
   close(): Promise<void>
 }
@@ -124,7 +124,7 @@ function parseInput(body: string): KmsRequestBody {
   return input as KmsRequestBody
 }
 
-/** Applies the injected error: throws, delays, or returns true to drop the connection. */
+/** Applies the injected failure: throws, delays, or returns true to drop the connection. */
 async function misbehave(operation: string, state: State): Promise<boolean> {
   const { error } = state
   if (error === undefined || (error.operation ?? operation) !== operation) return false

@@ -70,7 +70,6 @@ export interface KeyRequest {
   shared?: boolean
 }
 
-/** A key of the local KMS. */
 export interface LocalKey {
   id: string
   arn: string
@@ -270,13 +269,11 @@ export class KeyStore {
   }
 }
 
-/** The public half of a key pair. */
 export function publicKeyOf({ material, arn }: LocalKey): KeyObject {
   if (material.kind === 'pair') return createPublicKey(material.privateKey)
   throw new KmsError('UnsupportedOperationException', `${arn} has no public key.`)
 }
 
-/** The private half of a key pair. */
 export function privateKeyOf({ material, arn }: LocalKey): KeyObject {
   if (material.kind === 'pair') return material.privateKey
   throw new KmsError('UnsupportedOperationException', `${arn} has no private key.`)

@@ -95,7 +95,6 @@ export function verificationMaterial(
   }
 }
 
-/** PEM of certificates. */
 export function pemOf(certificates: readonly Uint8Array[]): string {
   return certificates.map((der) => toPem('CERTIFICATE', der)).join('')
 }

@@ -30,7 +30,6 @@ export interface SignedImage {
   annotations?: Record<string, string>
 }
 
-/** The version of a Sigstore bundle. */
 export type BundleVersion = '0.1' | '0.2' | '0.3'
 
 /** The content and storage layout of an in-toto attestation. */

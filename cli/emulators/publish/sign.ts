@@ -25,8 +25,8 @@ import {
 import type { Signer } from './signer.ts'
 
 /**
- * Where a signature goes: the `.sig` tag, a Sigstore bundle with a DSSE statement or a message signature, or cosign's experimental
- * referrer of OCI 1.1.
+ * Where a signature goes: the `.sig` tag, a Sigstore bundle with a DSSE statement or a message
+ * signature, or cosign's experimental referrer of OCI 1.1.
  */
 export type SignatureLayout = 'tag' | 'dsse' | 'message' | 'oci11'
 

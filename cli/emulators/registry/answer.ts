@@ -2,14 +2,14 @@ import type { ServerResponse } from 'node:http'
 import { pour } from '#cli/http/loopback.ts'
 import type { InjectedFailure } from './failures.ts'
 
-/** A complete answer before it is sent. */
+/** A complete response before it is sent. */
 export interface RegistryReply {
   status: number
   headers: Record<string, string>
   body: Buffer
 }
 
-/** Sends the reply, applying the injected error if there is one. */
+/** Sends the reply, applying the injected failure if there is one. */
 export function answer(
   response: ServerResponse,
   method: string,

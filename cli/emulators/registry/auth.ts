@@ -19,7 +19,7 @@ export type RegistryAuth =
       expiresIn?: number
     }
 
-/** The token service's answer: a status and a JSON body. */
+/** The token service's response: a status and a JSON body. */
 export interface TokenAnswer {
   status: number
   body: object
@@ -27,7 +27,9 @@ export interface TokenAnswer {
 
 const SERVICE = 'registry.local'
 
-/** Logins and tokens of one embedded registry. Tokens are good for one repository and the actions granted. */
+/**
+ * The authentication of one local registry. A token is valid for one repository and its actions.
+ */
 export class RegistryGate {
   readonly #auth: RegistryAuth | undefined
   readonly #ownRealm: () => string

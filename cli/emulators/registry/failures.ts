@@ -1,4 +1,4 @@
-/** An error that can be injected into a local registry. */
+/** A failure that can be injected into a local registry. */
 export type InjectedFailure =
   /** The connection is cut without an answer. */
   | { kind: 'down' }
@@ -22,14 +22,14 @@ export type InjectedFailure =
   /** A tag that resolves to the next of these digests on each request, and stays on the last. */
   | { kind: 'moving-tag'; digests: readonly string[] }
 
-/** Which requests an error affects, and how many; by default all until it is removed. */
+/** Which requests a failure affects, and how many; by default all until it is removed. */
 export interface FailureScope {
   /** Tested against `GET /v2/app/manifests/latest`, `GET /token`. */
   on?: RegExp
   times?: number
 }
 
-/** The errors of one registry, switched on and off while it runs. */
+/** The injected failures of one registry, switched on and off while it runs. */
 export class InjectedFailures {
   readonly #rules: {
     error: InjectedFailure
@@ -38,7 +38,7 @@ export class InjectedFailures {
     struck: number
   }[] = []
 
-  /** Adds an error and returns a function that removes it. The earliest matching error wins. */
+  /** Adds a failure and returns a function that removes it. The earliest matching failure wins. */
   add(error: InjectedFailure, scope: FailureScope = {}): () => void {
     const rule = { error, on: scope.on, left: scope.times ?? Number.POSITIVE_INFINITY, struck: 0 }
     this.#rules.push(rule)
@@ -51,7 +51,7 @@ export class InjectedFailures {
     this.#rules.length = 0
   }
 
-  /** The error for this request, if any. Uses up one of its `times`. */
+  /** Returns the failure for this request, if any, and uses up one of its `times`. */
   strike(request: string): InjectedFailure | undefined {
     const rule = this.#rules.find(
       ({ on, left }) => left > 0 && (on === undefined || on.test(request)),

@@ -29,7 +29,7 @@ export interface LocalRegistry {
   /** `http://127.0.0.1:<port>`. */
   readonly url: string
   readonly errors: InjectedFailures
-  /** All requests in order of arrival, including faulted ones. Clear it to restart counting. */
+  /** All requests in order of arrival, including failed ones. Clear it to restart counting. */
   readonly requests: RecordedRequest[]
   readonly repositories: Map<string, StoredRepository>
   /** Invalidates all tokens issued so far. */

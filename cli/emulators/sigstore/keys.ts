@@ -1,6 +1,5 @@
 import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 
-/** An asymmetric key pair. */
 export interface Pair {
   publicKey: KeyObject
   privateKey: KeyObject
@@ -21,7 +20,6 @@ export const pairOf = (kind: 'P-256' | 'P-384' | 'P-521' | 'Ed25519' | 'RSA'): P
 export const digestOf = (bytes: Uint8Array, hash = 'sha256') =>
   new Uint8Array(createHash(hash).update(bytes).digest())
 
-/** The public key as a SubjectPublicKeyInfo. */
 export const spkiOf = ({ publicKey }: Pick<Pair, 'publicKey'>) =>
   new Uint8Array(publicKey.export({ type: 'spki', format: 'der' }))
 

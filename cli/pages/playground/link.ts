@@ -6,7 +6,8 @@ import { isState, type PlaygroundState } from './state.ts'
 /** The fragment of a link, characters: Firefox opens no URL of more than 1 MiB. */
 export const MAX_LINK_CHARS = 1_000_000
 
-// The state is JSON, deflated and in base64url. The checksum of zlib's format exposes a damaged link.
+// The state is JSON, deflated and in base64url. The checksum of zlib's format exposes a damaged
+// link.
 const PREFIX = '#v1.'
 
 const DAMAGED = { problem: 'This link is damaged. Check that it was copied to its end.' }

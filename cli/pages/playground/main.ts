@@ -20,7 +20,7 @@ const picker = byId('examples', HTMLSelectElement)
 const content = contentOf(result)
 const inputs = new PlaygroundInputs(edited)
 const runner = new PlaygroundRunner(WORKER_SOURCE, show)
-/** What the page was written with. Edits to an earlier page of the same name must not hide it. */
+/** The initial state. Its hash keeps saved edits of an earlier page from replacing it. */
 const written = byId('inputs', HTMLElement).dataset.state ?? '{}'
 const edition = toHex(sha256(utf8(written)))
 let pause: number | undefined
@@ -32,7 +32,7 @@ function show({ headline, html, findings }: PlaygroundOutcome): void {
   result.setAttribute('aria-busy', 'false')
 }
 
-/** What is shown, and what is being computed, no longer belongs to the input. */
+/** Marks the result as outdated and cancels the current run. */
 function outdate(): void {
   window.clearTimeout(pause)
   runner.cancel()
@@ -78,7 +78,7 @@ async function restore(): Promise<void> {
   const remembered: unknown = history.state?.[edition]
   if (isState(remembered)) return load(remembered)
   if (location.hash === '') return load(JSON.parse(written))
-  // The verdict of some other input must not pass for that of a link.
+  // The page is cleared first, so that an old verdict is not mistaken for that of the link.
   fill({})
   const found = await readLink(location.hash)
   if ('state' in found) load(found.state)

@@ -17,7 +17,7 @@ const NO_ROOM = html`<p class="muted">This page is full. Simulate the request al
 
 const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
 
-/** What became of each request. Of several, the most telling with the worst verdict is open. */
+/** Renders the result of each request. The most informative one with the worst verdict is open. */
 export function reportView(
   simulations: readonly Simulation[],
   placeView = placeText,
@@ -105,7 +105,7 @@ function ownerNote(owner: string | undefined): Markup | false {
 
 type Cause = [label: string, step: TraceStep]
 
-/** The steps that the verdict is owed to. */
+/** Returns the steps that caused the verdict. */
 function causesOf({ verdict, steps, refusedAt }: ChainResult): Cause[] {
   return steps.flatMap((step, index): Cause[] => {
     if (index === refusedAt) return [['Refused by', step]]

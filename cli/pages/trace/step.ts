@@ -6,7 +6,7 @@ import type { HookReply } from '#shared/apiserver/webhook-client.ts'
 import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
 import { diffView } from './diff.ts'
 
-/** Shows a place in the input: as text in a trace, as a way into the editor in the playground. */
+/** Renders a source location: as text in a trace, as a link to the editor in the playground. */
 export type PlaceView = (place: InputPlace) => Markup
 
 /** What opens below a step: its settings, its expressions and what it changed. */

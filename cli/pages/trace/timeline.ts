@@ -5,7 +5,7 @@ import { html, type Markup } from '#shared/reports/html/template.ts'
 import { runsOf } from './runs.ts'
 import { costOf, durationText, type PlaceView, stepDetails } from './step.ts'
 
-/** So many skipped steps in a row become one line that opens. */
+/** This many consecutive skipped steps are folded into one expandable line. */
 const MIN_FOLDED_STEPS = 5
 
 interface Timeline {
@@ -78,7 +78,7 @@ function keyOf({ attempt, round, stage, parent, name, param }: TraceStep): strin
   return [attempt, round, stage, parent, name, param].join(' ')
 }
 
-/** The API server's own work takes one line, unless it gets in the way. */
+/** The API server's own steps are shown on one line, unless they fail. */
 function isRoutine({ stage, outcome }: TraceStep): boolean {
   return !/-(policy|webhook)$/.test(stage) && (outcome === 'changed' || outcome === 'passed')
 }

@@ -40,8 +40,8 @@ function decide(check: Check, context: ChainContext): { allowed: boolean; reason
       return { allowed: true, reason: `RBAC: allowed by ${grantText(binding, subject)}` }
     }
   }
-  // RBAC only ever grants, so a refusal is the one answer that more objects could change. A missing
-  // role may be one that the API server creates, such as `edit`.
+  // RBAC only grants, so only a denial could change with more objects. A missing role may be one
+  // that the API server creates, such as `edit`.
   if (!cluster.isComplete || missing.length > 0) {
     context.assume(
       `${check.user} may not ${checkText(check)}; give the roles and bindings that allow it, if there are any`,

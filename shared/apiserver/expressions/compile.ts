@@ -23,7 +23,7 @@ export interface AdmissionExpression {
   program: Program | { error: string }
 }
 
-/** Where an expression stands decides what it may name. */
+/** The field that holds an expression determines which variables it may use. */
 type Use = 'check' | 'message' | 'mutation'
 
 /** The release that runs an expression, and what the expression may name. */

@@ -55,7 +55,7 @@ export function compileConditions(
   const places = placesOf(options.locate)
   const evaluateWith: CompiledConditions['evaluateWith'] = (evaluator, input) => {
     if (expressions.length === 0) return MATCH
-    // Conditions see the converted kind but the resource of the request, and never a Namespace.
+    // Conditions see the converted kind, the resource of the request, and no Namespace.
     const matched = { ...input.matched, gvr: input.request.resource.gvr }
     const activation = activationOf({ ...input, matched, namespace: () => null }, true)
     const budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
@@ -90,7 +90,9 @@ function compileList(
   })
 }
 
-/** A false condition outweighs the errors of the others, but not an exhausted budget. */
+/**
+ * A false condition takes precedence over errors in the others, but not over an exhausted budget.
+ */
 function verdictOf(
   names: readonly string[],
   results: ReturnType<Evaluator['group']>,

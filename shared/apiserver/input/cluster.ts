@@ -9,7 +9,7 @@ import { type GroupResource, resourceText } from '../status.ts'
 import type { AdmissionChain, ChainPorts, ChainRequest, ChainResult } from '../types.ts'
 import type { SimulationInput } from './options.ts'
 
-/** The given objects of a cluster, those of `old` in place of their namesakes. */
+/** Returns the objects of a cluster. Those in `old` replace objects of the same name. */
 export function givenObjects(input: SimulationInput): InputObject[] {
   const { cluster, old = [], manifests, isCollection, namespace } = input
   const layers = [isCollection ? manifests : [], cluster, old].map((objects) =>
@@ -41,7 +41,7 @@ export class GrowingCluster {
   #chain: AdmissionChain
   /** As given or as admitted, by identity. */
   readonly #objects = new Map<string, InputObject>()
-  /** What the chain was built without, by resource and storage key. */
+  /** Objects added since the chain was built, by resource and storage key. */
   readonly #added = new Map<string, Map<string, JsonObject>>()
   #changedGroup: string | undefined
 
@@ -115,7 +115,7 @@ export class GrowingCluster {
   }
 }
 
-/** `added` is keyed by `storageKeyOf`, and replaces its namesakes. */
+/** `added` is keyed by storage key, and replaces objects with the same key. */
 export function mergedList(
   built: readonly JsonObject[],
   added: ReadonlyMap<string, JsonObject> | undefined,

@@ -20,7 +20,7 @@ import { userNamed } from './user.ts'
 interface Controller {
   /** Its ServiceAccount in kube-system. */
   account: string
-  /** With any of these values in its spec, a workload gets nothing created. */
+  /** The controller creates nothing if the workload's spec has any of these values. */
   idleAt: JsonObject
   creates(owner: JsonObject, view: ControllerView): Dependent[]
 }

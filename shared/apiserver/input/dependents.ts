@@ -201,7 +201,9 @@ function ownedBy(owner: JsonObject, template: JsonObject): JsonObject {
   )
 }
 
-/** As long as a real hash of a template, which depends on how Go prints its structs. */
+/**
+ * Returns a fake template hash of realistic length. The real one depends on Go's struct printing.
+ */
 function madeUpHash(view: ControllerView): string {
   return generatedName(generatedName('', view), view)
 }

@@ -9,7 +9,7 @@ import type { SourceNode } from '../../yaml/source-node.ts'
 import { splitDocuments } from '../../yaml/split.ts'
 import type { InputError } from '../source.ts'
 
-/** Values in one such file. With its place, each takes up to 300 bytes. */
+/** The most values in one input file. With its location, each takes up to 300 bytes. */
 const MAX_INPUT_VALUES = 1_000_000
 
 /** A document or an item of a List, and where it stands in its file. */
@@ -50,7 +50,9 @@ export function readPart(file: string, part: TextPart): WrittenValue | InputErro
   }))
 }
 
-/** All that is read from a text, or one error if that is too much to hold at once. */
+/**
+ * Collects everything read from a text, or returns one error if it is too large to hold in memory.
+ */
 export function keepAll<Value extends WrittenValue>(
   file: string,
   text: string,

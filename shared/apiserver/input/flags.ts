@@ -15,7 +15,7 @@ const FIELD_VALIDATION = {
 
 type RequestFlags = Partial<Record<'patch' | 'patchType' | 'old' | 'all' | 'subresource', unknown>>
 
-/** Why these flags describe no request, if they do not. */
+/** Explains why these flags contradict each other, if they do. */
 export function contradictionIn(
   { patch, patchType, old, all, subresource }: RequestFlags,
   named: Operation | undefined,

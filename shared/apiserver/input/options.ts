@@ -6,7 +6,7 @@ import type { RequestPatch } from '../types.ts'
 
 /** What is submitted, to which cluster, and how. */
 export interface SimulationInput {
-  /** Submitted in this order. What is admitted counts for those that follow. */
+  /** Submitted in this order. Later requests see the objects that were admitted before. */
   manifests: readonly InputObject[]
   cluster: readonly InputObject[]
   /** True if the cluster holds nothing else. */
@@ -35,6 +35,6 @@ export interface SimulationInput {
   timeoutMs?: number | undefined
   /** False leaves out the requests of a workload's controllers. */
   hasControllers?: boolean | undefined
-  /** Told before each request what the cluster holds, for webhooks that look things up. */
+  /** Called before each request with the cluster's state, for webhooks that look up objects. */
   onRequest?: ((cluster: ClusterState) => void | Promise<void>) | undefined
 }

@@ -10,8 +10,8 @@ import { requestFor, titleOf } from './request.ts'
 import { manifestTarget, Unsendable } from './target.ts'
 
 /**
- * Submits manifests one after the other, as kubectl does. A manifest that cannot be sent is a
- * error, and the others are sent all the same.
+ * Submits manifests in order, as kubectl does. A manifest that cannot be sent is reported as an
+ * error, and the others are still sent.
  */
 export async function simulate(
   input: SimulationInput,
@@ -61,7 +61,7 @@ class Submission {
       submitted.push(simulation)
     }
     if (this.#input.hasControllers === false) return submitted
-    // Controllers keep trying, so they also find what stands after their workload.
+    // Controllers retry, so they also see objects that come after their workload.
     this.errors.push(...(await this.#cluster.settle()))
     const all: Simulation[] = []
     for (const simulation of submitted) all.push(...(await this.#withDependents(simulation)))
@@ -114,7 +114,7 @@ class Submission {
   }
 }
 
-/** An undecided request counts too, so that every webhook that may be in the way is found. */
+/** An undecided request is stored too, so that the webhooks of later requests are found. */
 function storedBy({ request, result: { verdict, object } }: Simulation): InputObject | undefined {
   const { operation, subresource, dryRun, locate } = request
   const isWrite = (operation === 'CREATE' || operation === 'UPDATE') && !subresource && !dryRun

@@ -9,7 +9,7 @@ import { isList, type OpenList, openParsedList, openUnparsedList } from './lists
 
 export interface WrittenObject extends WrittenValue {
   value: JsonObject
-  /** What else has comments about it: its List, or what stands above the file's first `---`. */
+  /** Other values whose comments apply to it: its List, or the text above the first `---`. */
   around: readonly WrittenValue[]
 }
 
@@ -25,7 +25,7 @@ export function* eachObject(file: string, text: string): Reading {
         yield { message: 'too many faults: the rest of the file is not read', place: each.place }
         return
       }
-      // Rendering may mend whatever else is wrong with a template.
+      // Other errors in a template may disappear once it is rendered.
       if (isTemplate) continue
       isTemplate = each.message === UNRENDERED_TEMPLATE
     }
@@ -49,7 +49,7 @@ export function* eachObjectOfKinds(
   }
 }
 
-/** Only an escape or a tag like `!!binary` can make a word that the text does not have as it is. */
+/** A kind appears literally in the text, unless an escape or a tag like `!!binary` encodes it. */
 function spellingOf(kinds: ReadonlySet<string>): RegExp {
   const words = [...kinds].map((kind) => (/^[\w-]+$/.test(kind) ? `${kind}(?:List)*(?!\\w)` : ''))
   return new RegExp([...words, /\\(?:[xU\r\n]|u00)|![!<]/.source].join('|'))

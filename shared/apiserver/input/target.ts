@@ -8,7 +8,7 @@ import type { SimulationInput } from './options.ts'
 /** Why no request can be made of a manifest. */
 export class Unsendable extends Error {
   override readonly name = 'Unsendable'
-  /** The field to blame. */
+  /** The field that caused the error. */
   readonly path: string
 
   constructor(path: string, message: string) {
@@ -47,7 +47,7 @@ export function manifestTarget(
   const namespace = parent.isNamespaced ? namespaceOf(object, input.namespace) : ''
   const name = nameOf(object)
   const held = name === '' ? undefined : get(parent.gvr, namespace, name)
-  // Only an old manifest as it was written tells which fields the new one removes.
+  // Only the old manifest as written shows which fields the new one removes.
   const written = held && cluster.asWritten(held)
   const isOldManifest =
     written?.apiVersion === object.apiVersion && !stringAt(written, 'metadata', 'uid')
@@ -81,7 +81,7 @@ export function servedAs(object: JsonObject, catalog: Catalog): ServedResource {
   )
 }
 
-/** Throws `Unsendable`, as kubectl refuses, if the object names another than the given one. */
+/** Throws `Unsendable`, like kubectl, if the object's namespace differs from the given one. */
 export function namespaceOf(object: JsonObject, given: string | undefined): string {
   const own = stringAt(object, 'metadata', 'namespace')
   if (!own || !given || own === given) return own || given || 'default'

@@ -10,8 +10,8 @@ import { customResources } from './custom/definition.ts'
 export const TYPES_MINOR = 34
 
 /**
- * The built-in resources of a minor version, and those of CustomResourceDefinitions as written.
- * Where two claim a name, the first keeps it.
+ * Loads the built-in resources of a minor version, and those of CustomResourceDefinitions. If two
+ * have the same name, the first wins.
  */
 export async function loadCatalog(options: {
   minor: number

@@ -73,7 +73,7 @@ function checkConfiguration(applied: JsonObject, { gvk, schema }: ServedKind): v
     throw plainError(`failed to create typed patch object (${name}; ${type}): ${mismatch}`)
 }
 
-/** What a manager wrote by other verbs, or through another subresource, counts as someone else's. */
+/** Fields written with other verbs, or through another subresource, belong to another manager. */
 function isEntryOf({ manager, subresource = '' }: Applier, entry: JsonObject): boolean {
   return (
     entry.manager === manager &&

@@ -40,7 +40,7 @@ export function withoutAbandoned(
   const kept = elements.flatMap((element) => {
     const previous = fieldAt(before, element.id)
     const claims = owners.map((fields) => fieldAt(fields, element.id))
-    // Owning a part keeps a struct's field alive, but not a list's item or a map's entry.
+    // Owning a child keeps a struct's field, but not a list's item or a map's entry.
     const isField = schema.fields?.has(element.step.slice(1))
     const holds = (node: FieldSet) => (isField ? node !== undefined : isOwned(node))
     if (holds(previous) && !claims.some(holds)) return []
@@ -48,7 +48,7 @@ export function withoutAbandoned(
       { ...element, value: withoutAbandoned(element.value, element.schema, previous, claims) },
     ]
   })
-  // What has lost its last element goes too, even if someone owns it.
+  // A container that lost its last element is removed too, even if it has an owner.
   return kept.length === 0 && elements.length > 0 ? null : assembled(kept, value)
 }
 

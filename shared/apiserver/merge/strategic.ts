@@ -91,7 +91,8 @@ function mergeOrdered(
   }
   const merged = mergeMember(stored, change, list)
   if (!Array.isArray(merged)) return merged
-  // The API server edits the stored list in place: new items fill the room of deleted ones, at its end.
+  // The API server edits the stored list in place: new items fill the room of deleted ones, at its
+  // end.
   const kept = undeleted(listAt(stored), listAt(change), list)
   const known = positionsIn(kept, list)
   const added = written.filter((item) => !known.has(itemId(item, list)))

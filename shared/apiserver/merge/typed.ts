@@ -6,7 +6,7 @@ import { itemSchema, memberSchema } from './schema.ts'
 
 const GO_TYPES = { string: 'string', numeric: 'int64', boolean: 'bool' }
 
-/** Why an apply configuration does not fit its schema. Unlike decoding, this forgives no unknown field. */
+/** Explains why an apply configuration does not fit its schema. Unknown fields are errors here. */
 export function schemaMismatch(applied: JsonValue, schema: TypeSchema): string | undefined {
   const errors = errorsIn(applied, schema, '')
   return errors.length > 1 ? ['errors:', ...errors].join('\n  ') : errors[0]

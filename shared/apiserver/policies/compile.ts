@@ -33,7 +33,6 @@ export function policyExpressionErrors(policy: JsonObject, minor: number): Field
   return [...programsOf(policy, minor).errors]
 }
 
-/** The programs of a decoded policy. */
 export function programsOf(policy: JsonObject, minor: number): PolicyPrograms {
   const known = compiled.get(policy)
   const programs = known?.minor === minor ? known : compilePolicy(policy, minor)
@@ -64,7 +63,7 @@ function compilePolicy(policy: JsonObject, minor: number): PolicyPrograms {
   return { ...common, mutations: [], ...checks }
 }
 
-/** Of two variables with the same name, the later one counts. */
+/** Of two variables with the same name, the later one wins. */
 function compileVariables({ items }: ObjectField, target: ExpressionTarget) {
   const written = items.map((each) => ({
     name: each.at('name').text,

@@ -29,8 +29,8 @@ export function shownInput(input: ExpressionInput, context: ChainContext): Expre
 }
 
 /**
- * The object after one mutation, with its defaults, or an error for the failure policy to judge.
- * Throws the `StatusError` of a result that cannot be decoded, which no failure policy forgives.
+ * Returns the object after one mutation, with its defaults, or an error for the failure policy.
+ * Throws `StatusError` if the result cannot be decoded; the failure policy does not apply to that.
  */
 export function mutate(
   mutation: PolicyMutation,
@@ -107,7 +107,7 @@ function withJsonPatch(
   }
 }
 
-/** Reads what an operation depends on, so that whoever watches the object hears of it. */
+/** Reads the fields that an operation depends on, so that an observer records them. */
 function readTargets(operation: JsonObject, shown: JsonObject | null): void {
   const { op } = operation
   const stepsOf = (member: string) =>

@@ -92,7 +92,8 @@ class MutatingPass {
       this.#context.report({ stage, expressions: evaluator.traces, ...label, ...ending })
     try {
       const ending = this.#invoke(invocation, evaluator)
-      // Whatever was evaluated saw the earlier change, and might have come out differently without.
+      // Expressions evaluated here saw the earlier change, so their results may depend on the
+      // order.
       const order = evaluator.traces.length > 0 ? orderText(this.#lastMutator) : ''
       report({ ...ending, reason: ending.reason + order })
       if (ending.changes?.length) this.#lastMutator = label
@@ -117,7 +118,7 @@ class MutatingPass {
       throw new StatusError({ ...status, ...first, details: { ...status.details, causes } })
     }
     const patched = this.#patched()
-    // Even a patch without effect starts a second round, and makes its own policy due.
+    // Even a patch without effect starts a second round, and reinvokes its own policy.
     if (patched !== undefined) this.#reinvocation.changed(ANY_MUTATION)
     const object = patched ?? this.#request.object
     this.#reinvocation.leave(object)
@@ -150,7 +151,7 @@ class MutatingPass {
   #invoke(invocation: PolicyInvocation, evaluator: Evaluator): Ending {
     const { label, policy, matched } = invocation
     const input = this.#inputOf(invocation)
-    // Conditions come first: their errors count in the second round even for a policy that is not due.
+    // Conditions run first, so their errors apply in the second round even without reinvocation.
     const { outcome, message } = policy.programs.conditions.evaluateWith(
       evaluator,
       shownInput(input, this.#context),

@@ -6,7 +6,7 @@ import { notFound } from '../status.ts'
 
 /**
  * Supplies `namespaceObject`, which is null outside namespaces and for a Namespace itself. Throws
- * 404 if the namespace does not exist, which no failure policy forgives.
+ * 404 if the namespace does not exist, whatever the failure policy.
  */
 export function namespaceSupplier(
   { resource, namespace }: RequestAttributes,

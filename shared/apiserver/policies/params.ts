@@ -19,7 +19,6 @@ type ParamLookup =
   | { status: 'missing'; sought: string }
   | { status: 'misplaced'; error: string }
 
-/** Resolves a policy's `paramKind`. */
 export function paramKindOf(paramKind: JsonObject, { catalog }: ClusterState): ParamKind {
   const apiVersion = stringAt(paramKind, 'apiVersion')
   const kind = stringAt(paramKind, 'kind')

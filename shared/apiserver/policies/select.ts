@@ -31,7 +31,9 @@ interface Settled {
 
 export type PolicySelection = PolicyInvocation | Settled
 
-/** Policies cannot lock out their own repair, nor the reviews that authorization depends on. */
+/**
+ * Policies never apply to these, so they cannot block their own repair or authorization reviews.
+ */
 const EXEMPT: ReadonlySet<string> = new Set([
   'validatingadmissionpolicies.admissionregistration.k8s.io',
   'validatingadmissionpolicybindings.admissionregistration.k8s.io',
@@ -62,7 +64,7 @@ export function selectPolicies(
   return selections.concat(bound.orphans.map((binding) => skipOrphan(binding, context)))
 }
 
-/** Passes over every policy for the same reason. */
+/** Skips every policy for the same reason. */
 export function skipAll({ policies }: BoundPolicies, reason: string): PolicySelection[] {
   return policies.flatMap((policy) => skipPolicy(policy, reason))
 }

@@ -13,7 +13,8 @@ import {
 import type { ExpressionInput } from '../expressions/activation.ts'
 import type { PolicyMutation } from './compile-mutations.ts'
 
-// Some values pass the type checker and look like JSON, yet the API server cannot make a patch of them.
+// Some values pass the type checker and look like JSON, yet the API server cannot make a patch of
+// them.
 
 interface Stray {
   cause: string

@@ -47,12 +47,12 @@ export function validate(
   return withAnnotations(failuresOf(programs, results, messages), programs, activation, evaluator)
 }
 
-/** False for an error that `failurePolicy: Ignore` forgives. */
+/** False for an error that `failurePolicy: Ignore` ignores. */
 export function isCounted({ type }: PolicyFailure, policy: BoundPolicy): boolean {
   return type === 'false' || !policy.ignoresErrors
 }
 
-/** Whether a failure that counts refuses the request. */
+/** True if a failure that is not ignored denies the request. */
 export function isDenying({ type }: PolicyFailure, binding: PolicyBinding): boolean {
   return type === 'annotation-error' || binding.validationActions.includes('Deny')
 }

@@ -11,7 +11,7 @@ import { type ChainStages, runMutation, runValidation } from './stages.ts'
 import { readStored, withoutManagedFields } from './storage.ts'
 import { update } from './update.ts'
 
-/** Takes one request through its handler. Whatever refuses it becomes the verdict. */
+/** Runs one request through its handler. A `StatusError` becomes the verdict. */
 export async function admitRequest(
   request: ChainRequest,
   stages: ChainStages,

@@ -45,7 +45,7 @@ async function validateNew(mutated: JsonObject, routed: RoutedRequest): Promise<
     uid: generatedUid(run),
     creationTimestamp: timestampOf(run.now()),
   })
-  // Validation is told the name that the client sent, even if a webhook has changed it.
+  // Validation gets the name that the client sent, even if a webhook has changed it.
   const attributes = attributesOf({ ...routed, name: routed.name || name }, 'CREATE', named, null)
   const object = await prepareAndValidate(attributes, routed)
   run.begin('storage', 'storage')

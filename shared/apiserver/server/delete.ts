@@ -15,7 +15,7 @@ export async function deleteObject(routed: RoutedRequest): Promise<void> {
   routed.run.object = await deleteStored(stored, routed)
 }
 
-/** Admission sees each object on its own, without a name. The first refusal spares the rest. */
+/** Admission sees each object separately, without a name. The first denial stops the deletion. */
 export async function deleteCollection(routed: RoutedRequest): Promise<void> {
   const { request, resource, namespace, run } = routed
   await checkOptions(routed)
@@ -94,7 +94,7 @@ function checkPreconditions(stored: JsonObject, wanted: JsonObject, routed: Rout
   }
 }
 
-/** A Pod that runs nowhere has nothing to wait for. */
+/** An unscheduled Pod has no grace period. */
 function gracePeriodOf(pod: JsonObject, options: JsonObject): number {
   const hasEnded = ['Succeeded', 'Failed'].includes(stringAt(pod, 'status', 'phase'))
   if (hasEnded || stringAt(pod, 'spec', 'nodeName') === '') return 0

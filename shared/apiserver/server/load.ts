@@ -17,7 +17,7 @@ import type { ChainStages } from './stages.ts'
 import { asStored, creationOf, pastContext } from './stored.ts'
 import { objectErrors } from './validation.ts'
 
-/** What v1beta1 allowed, and a cluster that is old enough still holds. */
+/** Settings that v1beta1 allowed, which an old cluster may still have. */
 const LEGACY =
   /^webhooks\[\d+\]\.(name: Duplicate value|sideEffects: Unsupported value: "(Some|Unknown)")/
 
@@ -55,7 +55,7 @@ export async function loadUsable(
   return { chain: { cluster, admit }, entries, errors: [...refused.flat(), ...undecodable] }
 }
 
-/** Only what configures the chain has to be valid. Of other objects, a sketch is often enough. */
+/** Only objects that configure the chain must be valid. Other objects may be incomplete. */
 function configurationErrors(
   { object, resource, locate }: ClusterEntry,
   isDumped: boolean,

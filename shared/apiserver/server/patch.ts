@@ -68,7 +68,7 @@ function jsonPatched(live: JsonObject, body: JsonValue, { run }: RoutedRequest):
     return applyPatch(live, body)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
-    // The API server keeps the cause to itself.
+    // The API server does not report the cause.
     run.end({ outcome: 'denied', reason: thrown.message })
     const message = 'the server rejected our request due to an error in our request'
     throw new StatusError({ code: 422, reason: 'Invalid', message })

@@ -99,7 +99,7 @@ export class RequestRun implements HookContext {
     return bareNamespace(name)
   }
 
-  /** Names the step that a refusal belongs to if whoever throws it reports none. */
+  /** Names the step that a denial is attributed to if the code that throws it reports none. */
   begin(stage: TraceStage, name: string): void {
     this.#current = { stage, name }
   }
@@ -152,7 +152,7 @@ export class RequestRun implements HookContext {
 
   refused(status: ServerStatus): ChainResult {
     if (!this.#steps.some(isRefusal)) this.end({ outcome: 'denied', reason: status.message })
-    // Of calls made side by side the first to end is heard, unless the last used up the time.
+    // Among parallel calls the first to finish wins, unless the last one used up the time.
     const refusals = this.#steps.filter(isRefusal).sort((a, b) => a.ms - b.ms)
     const cause = refusals.at(this.remainingMs() > 0 ? 0 : -1)
     return {

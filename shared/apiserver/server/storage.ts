@@ -109,7 +109,7 @@ function withoutEmptyLists(object: JsonObject, { fields }: TypeSchema): JsonObje
   return Object.fromEntries(members.map(([key, value]) => [key, inner(value, fields?.get(key))]))
 }
 
-/** A metadata field that a patch gave a wrong type is dropped whole: one number costs all labels. */
+/** A metadata field of the wrong type is dropped entirely: one numeric label removes all labels. */
 function withValidMetadata(object: JsonObject, kind: ServedKind): JsonObject {
   const valid = Object.entries(objectAt(object, 'metadata')).filter(([key, value]) => {
     try {

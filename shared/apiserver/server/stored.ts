@@ -66,7 +66,7 @@ export function asStored(
     try {
       object = stage.mutate?.(creationOf(object, resource), context) ?? object
     } catch (thrown) {
-      // The object exists, so whatever refuses it now came later.
+      // The object already exists, so any rule that rejects it now was added later.
       if (!(thrown instanceof StatusError)) throw thrown
     }
   }

@@ -15,8 +15,8 @@ export const ALLOWANCE_SPENT =
   'the answers and patches before it are all that one request can simulate'
 
 /**
- * Bounds the work that the webhooks of one request cause. Time bounds it in the API server, but a
- * scripted answer takes none. Once it is spent, webhooks count as not asked.
+ * Bounds the work that the webhooks of one request cause. The API server relies on timeouts, but
+ * scripted responses take no time. Once the allowance is spent, replies are `unknown`.
  */
 export class HookAllowance {
   #values = MAX_WEBHOOK_VALUES

@@ -95,7 +95,7 @@ async function ask(
   return { response, ...(response.allowed ? allowed(hook, response) : denied(hook, response)) }
 }
 
-/** A placeholder that no injector has replaced fails every call before it is made. */
+/** A placeholder that no CA injector has replaced fails every call before it is made. */
 function checkAuthority(caBundle: string): void {
   const pem = new TextDecoder().decode(fromBase64(caBundle))
   if (pem === '' || pem.includes('-----BEGIN ')) return
@@ -105,7 +105,7 @@ function checkAuthority(caBundle: string): void {
 }
 
 function allowed(hook: Hook, response: HookResponse): Ending {
-  // Under Audit, an annotation is all that tells a failed image policy from one that holds.
+  // Under Audit, only an annotation distinguishes a failed image policy from a passed one.
   const finding = response.auditAnnotations[AUDIT_MODE] ?? response.auditAnnotations[AUDIT_FINDINGS]
   try {
     const operations = operationsOf(response)

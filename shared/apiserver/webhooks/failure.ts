@@ -1,4 +1,4 @@
-/** A call that gave no usable answer. This is all that `failurePolicy: Ignore` forgives. */
+/** A call without a usable response. `failurePolicy: Ignore` applies only to these errors. */
 export class CallFailure extends Error {
   override readonly name = 'CallFailure'
 }

@@ -1,7 +1,7 @@
 import { AdmissionError } from '../../errors.ts'
 import { isJsonObject, type JsonValue, parseJson } from '../../json.ts'
 
-/** Parses JSON as Go does, where the last of two equal keys counts. */
+/** Parses JSON as Go does, where the last of two equal keys wins. */
 export function parseLeniently(text: string): { value: JsonValue } | { error: string } {
   try {
     return { value: parseJson(text, { allowsDuplicates: true }) }

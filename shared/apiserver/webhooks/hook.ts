@@ -29,7 +29,7 @@ export interface Hook {
   timeoutSeconds: number
 }
 
-/** What calling a webhook needs beyond other stages: someone to answer, and time. */
+/** The extra context that webhook calls need: a client and the request's remaining time. */
 export interface HookContext extends ChainContext {
   answer: WebhookClient
   allowance: HookAllowance

@@ -10,7 +10,7 @@ import type { Hook, HookContext } from './hook.ts'
 import { patchedBy } from './patch.ts'
 import { type HookInvocation, selectHook } from './select.ts'
 
-/** What came of a patch. */
+/** The result of applying a patch. */
 interface Applied {
   /** The API server's own notion of a change, which decides about reinvocation. */
   isMutated: boolean

@@ -3,7 +3,7 @@ import { callHook, type HookOutcome, recordResponse } from './call.ts'
 import type { Hook, HookContext } from './hook.ts'
 import { selectHook } from './select.ts'
 
-/** Validating webhooks that are really waited for at once: all their answers are in memory. */
+/** The most validating webhooks that are called at once, since all responses are held in memory. */
 const MAX_PARALLEL_CALLS = 32
 
 const FAILED_OPEN = 'failed-open.validating.webhook.admission.k8s.io'

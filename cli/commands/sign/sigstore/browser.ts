@@ -13,12 +13,12 @@ import { readSecret } from '../secrets.ts'
 import { serviceError } from './call.ts'
 import { serviceUrl } from './instance.ts'
 
-/** A login in the browser, milliseconds: time to find a second factor. */
+/** Timeout of a browser login, milliseconds: long enough to enter a second factor. */
 const BROWSER_LOGIN_MS = 300_000
 
 const SERVICE = 'the OIDC issuer'
 
-/** What Sigstore's issuer takes as a redirect of the client `sigstore`. Port 0 is any free one. */
+/** The redirect URL that Sigstore's issuer accepts for its client. Port 0 picks a free port. */
 const REDIRECT = 'http://localhost:0/auth/callback'
 
 const OPENERS: Readonly<Record<string, readonly string[]>> = {
@@ -125,7 +125,7 @@ function openBrowser(url: URL, env: Io['env']): void {
   const [program = 'xdg-open', ...args] = env.BROWSER
     ? [env.BROWSER]
     : (OPENERS[process.platform] ?? [])
-  // Without a browser, the printed address is the way.
+  // If no browser starts, the user opens the printed address.
   spawn(program, [...args, url.href], { env, stdio: 'ignore', detached: true })
     .on('error', () => undefined)
     .unref()

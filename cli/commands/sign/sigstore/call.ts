@@ -30,7 +30,7 @@ export interface ServiceCall {
 export async function callService(call: ServiceCall): Promise<Bytes> {
   const { service, headers, authorization, body, signal } = call
   const url = new URL(call.url)
-  // A Uint8Array is a body; the DOM type wants to know that its buffer is not shared.
+  // The cast is needed because the DOM type rejects buffers that may be shared.
   const post = body && { method: 'POST', body: body as BodyInit }
   const hosts = [url.host]
   const response = await createGuardedFetch({

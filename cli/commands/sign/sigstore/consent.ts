@@ -8,9 +8,9 @@ import type { SigstoreServices } from './signing-config.ts'
 const PUBLIC_HOST = /(^|\.)(sigstore|sigstage)\.dev\.?$/
 
 /**
- * Says what is about to become public, and returns whether the user agrees. It goes by the hosts, so
- * a signing config or URL that names a public service is asked about too. Throws `CommandError`
- * if there is neither `--yes` nor a terminal.
+ * Lists what will become public and asks for confirmation. It checks host names, so a signing
+ * config or URL that names a public service also prompts. Throws `CommandError` if there is neither
+ * `--yes` nor a terminal.
  */
 export async function agreesToPublish(
   io: Io,

@@ -12,8 +12,8 @@ import { serviceUrl } from './instance.ts'
 export type IdentitySource = () => Promise<string>
 
 /**
- * The first there is of: a file, `SIGSTORE_ID_TOKEN`, GitHub Actions, and a browser if someone sits
- * at the terminal. Throws `CommandError` if there is none, before any service is called.
+ * Picks the first available token source: a file, `SIGSTORE_ID_TOKEN`, GitHub Actions, or a browser
+ * if there is a terminal. Throws `CommandError` if there is none.
  */
 export function tokenSourceOf(
   io: Io,

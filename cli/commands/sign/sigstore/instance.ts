@@ -19,8 +19,8 @@ export interface SigstoreInstance extends SigstoreServices {
 const SIGNING_CONFIG = 'signing_config.v0.2.json'
 
 /**
- * The instance that the options name. A key alone gets none, and URLs are never filled up with
- * public services. Throws `CommandError` if its services cannot make a signature that verifies.
+ * Resolves the Sigstore instance from the options. A key alone uses none, and missing URLs never
+ * default to public services. Throws `CommandError` if the signature could not be verified.
  */
 export async function instanceOf(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
   if (options.rekorVersion !== undefined && options.rekorUrl === undefined) {
@@ -30,7 +30,7 @@ export async function instanceOf(io: Io, options: SigningOptions): Promise<Sigst
   const isKeyless = options.key === undefined
   const instance: SigstoreInstance = {
     fulcio: isKeyless ? serviceUrl(found.fulcio, 'Fulcio', 'secret') : undefined,
-    // An issuer is compared as it is spelled.
+    // The issuer URL is not normalised, because issuers are compared literally.
     oidc: isKeyless ? (options.oidcIssuer ?? found.oidc) : undefined,
     logs: found.logs.map((log) => ({ ...log, url: serviceUrl(log.url, 'Rekor') })),
     timestampAuthorities: found.timestampAuthorities.map((url) =>
@@ -106,8 +106,9 @@ function refuseUnfit(instance: SigstoreInstance, options: SigningOptions): void 
 }
 
 /**
- * The URL without a final slash. Logs and timestamp authorities sign their answers and often lack
- * TLS; a service that gets a `secret` must have it. Messages omit the URL, which may hold a login.
+ * Validates a URL and removes its final slash. Logs and timestamp authorities sign their responses
+ * and often lack TLS; a service that receives a `secret` must have it. Messages omit the URL, which
+ * may contain credentials.
  */
 export function serviceUrl(text: string | undefined, what: string, gets?: 'secret'): string {
   if (text === undefined) {

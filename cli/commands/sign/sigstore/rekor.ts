@@ -32,7 +32,7 @@ export function logWitness(
       `Rekor v2 does not support ${key.name} keys: use ECDSA, or RSA of 2048, 3072 or 4096 bits`,
     )
   }
-  // Line 4 of @sigstore/sign sends an entry type that Rekor v2 has dropped, and no plain keys.
+  // @sigstore/sign 4.x sends an entry type that Rekor v2 has dropped, and cannot send plain keys.
   return {
     async testify(content, signer) {
       const { message, signature } = signedIn(content)

@@ -15,7 +15,8 @@ export function ephemeralKey(): Promise<SigningKey> {
 
 /**
  * The key as `@sigstore/sign` takes it. It gets no hint: the library would also write that as the
- * envelope's `keyid`, and cosign skips a signature whose `keyid` is not its own kind of fingerprint.
+ * envelope's `keyid`, and cosign skips a signature whose `keyid` is not its own kind of
+ * fingerprint.
  */
 export function plainSigner(key: SigningKey): Signer {
   return {
@@ -27,8 +28,8 @@ export function plainSigner(key: SigningKey): Signer {
 }
 
 /**
- * The key under a certificate from Fulcio. One certificate serves many signatures: a token from the
- * browser lasts too short for an index, and each new one would take another login.
+ * Signs with a Fulcio certificate. The certificate is reused, because a browser token expires
+ * before an index is signed, and each new token needs another login.
  */
 export function certifiedSigner(key: SigningKey, fulcio: string, source: IdentitySource): Signer {
   const keyHolder = plainSigner(key)

@@ -17,7 +17,7 @@ const unscripted: WebhookClient = async () => ({
   reason: 'this page makes no network calls; script its response under Webhook answers',
 })
 
-/** Plays everything that was entered. `now` is in epoch milliseconds. */
+/** Simulates the entered input. `now` is in epoch milliseconds. */
 export async function evaluateState(
   state: PlaygroundState,
   now: number,
@@ -70,7 +70,7 @@ export async function evaluateState(
   }
 }
 
-/** Park and Miller's generator with a fixed seed: uids and names hold still during typing. */
+/** Park and Miller's generator with a fixed seed, so uids and names do not change while typing. */
 function steadyRandom(): () => number {
   const modulus = 2 ** 31 - 1
   let state = 20_140_607

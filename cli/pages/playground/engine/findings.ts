@@ -5,7 +5,7 @@ import type { Simulation } from '#shared/apiserver/types.ts'
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
 import type { KeyedError } from '../outcome.ts'
 
-// What does not keep the chain from running, but deserves an underline.
+// These findings are underlined in the editors, but do not stop the chain from running.
 
 /** Unknown fields, and values of the wrong type. The catalog is missing if no request was sent. */
 export function undecodedFields(

@@ -17,7 +17,7 @@ interface ImageWebhookClient {
   notes(): InputError[]
 }
 
-/** Answers with Countersign's engine, unless that reaches for anything outside the request. */
+/** Responds with Countersign's engine, unless a policy needs a registry or a cluster. */
 export function createImageClient(
   policies: readonly CompiledPolicy[],
   now: number,

@@ -42,7 +42,7 @@ export async function loadImagePolicies(
       ...errors.map(placed),
       ...generated.errors.map(({ path, message }) => ({ message: `${path}: ${message}` })),
     ],
-    // The loader remarks on every object of another kind, but those are for the chain.
+    // The loader warns about every object of another kind, but those are input for the chain.
     notes: warnings.filter(({ path }) => !/^(items\[\d+\]\.)*kind$/.test(path)).map(placed),
   }
 }

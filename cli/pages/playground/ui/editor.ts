@@ -68,8 +68,8 @@ export function createEditor(
 const TOKEN = /^(?:"[^"]*"|'[^']*'|\.?[\w/-]+|[=!<>&|]+|.)/u
 
 /**
- * A place is a point. The word or string that starts there is underlined, or else one character.
- * The place of a field may be that of its value, so a `key` is looked for to the left.
+ * Finds the range to underline: the word or string at the location, or else one character. A
+ * field's location may be that of its value, so a `key` is searched for to the left.
  */
 function tokenAt(doc: Text, place: InputPlace, key?: string): { from: number; to: number } {
   const { from, text } = doc.line(Math.max(1, Math.min(place.line, doc.lines)))

@@ -11,7 +11,6 @@ import { byId } from './dom.ts'
 import { createEditor, type FieldControl } from './editor.ts'
 import { connectTabs } from './tabs.ts'
 
-/** The left side of the page. */
 export class PlaygroundInputs {
   readonly #fields: { name: PlaygroundField; control: FieldControl; tab: HTMLElement }[]
 

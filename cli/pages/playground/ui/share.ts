@@ -2,7 +2,6 @@ import { fragmentOf, readLink } from '../link.ts'
 import type { PlaygroundState } from '../state.ts'
 import { byId } from './dom.ts'
 
-/** The address of this page without a state. */
 export const pageUrl = () => location.href.replace(/#.*/, '')
 
 /** The dialog that makes a link, and opens one that points to somebody else's copy of the page. */

@@ -17,7 +17,7 @@ const EVENT_FIELDS = Object.entries({
   lastTimestamp: 'deprecatedLastTimestamp',
 })
 
-/** By the kind that comes out. Other versions differ in nothing but their name. */
+/** The conversions by target kind. Other versions differ only in their name. */
 const CONVERSIONS: Readonly<Record<string, Conversion>> = {
   'autoscaling/v1 HorizontalPodAutoscaler': autoscalerToV1,
   'autoscaling/v2 HorizontalPodAutoscaler': autoscalerToV2,

@@ -4,8 +4,8 @@ import { StatusError } from '../../status.ts'
 import { memberSchema } from './schema.ts'
 
 /**
- * Values that a CRD's defaults add to one object. Defaults inside defaulted lists multiply, and etcd
- * would not take an object with this many.
+ * Values that a CRD's defaults add to one object. Defaults inside defaulted lists multiply, and
+ * etcd would not take an object with this many.
  */
 const MAX_DEFAULTED_VALUES = 500_000
 

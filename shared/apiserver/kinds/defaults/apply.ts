@@ -26,7 +26,7 @@ export function defaulter(afterwards: RewriteTable): ValueRewrite {
   const reaches = (type: GoType): boolean => {
     const known = reached.get(type)
     if (known !== undefined) return known
-    // A type within itself is taken to have defaults, which only costs time.
+    // A recursive type is assumed to have defaults. A wrong guess only costs time.
     reached.set(type, true)
     const isReached = planOf(type).length > 0 || typesWithin(type).some(reaches)
     reached.set(type, isReached)

@@ -2,8 +2,8 @@ import type { JsonObject } from '../../../json.ts'
 import { objectAt } from '../../fields.ts'
 
 /**
- * By Go type, the values of the fields that are unset. A later entry of a list sees what the earlier
- * ones have set. A struct gets its defaults before its members get theirs.
+ * By Go type, the values of the fields that are unset. A later entry of a list sees what the
+ * earlier ones have set. A struct gets its defaults before its members get theirs.
  */
 export type DefaultsTable = Readonly<Record<string, Defaults | Defaults[]>>
 

@@ -41,7 +41,7 @@ export function decodeStruct(
 
 class Decoder {
   readonly unknownFields: string[] = []
-  /** The first one. Go reads on after it, and a bad quantity or time further on takes its place. */
+  /** The first error. Go continues after it, and a later invalid quantity or time replaces it. */
   error: DecodeError | undefined
   readonly #steps: Step[] = []
   readonly #rewrite: ValueRewrite | undefined

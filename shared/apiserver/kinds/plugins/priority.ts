@@ -74,7 +74,7 @@ function classNamed(name: string, request: RequestAttributes, context: ChainCont
   return { value, preemptionPolicy }
 }
 
-/** Of several defaults, the lowest counts. */
+/** Of several default classes, the lowest priority wins. */
 function defaultClassName({ cluster }: ChainContext): string {
   const defaults = cluster.list(PRIORITY_CLASSES).filter((each) => each.globalDefault)
   return nameOf(defaults.sort((a, b) => Number(a.value) - Number(b.value))[0])

@@ -28,7 +28,7 @@ const NEVER_CHARGED = [
   'localsubjectaccessreviews.authorization.k8s.io',
 ]
 const CHARGED_ON_UPDATE = ['pods/resize', 'services', 'persistentvolumeclaims']
-/** A quota on one of these makes every container state it. */
+/** If a quota limits one of these, every container must specify it. */
 const MANDATORY = [
   ['cpu', 'requests', 'cpu'],
   ['limits.cpu', 'limits', 'cpu'],

@@ -36,7 +36,7 @@ const createVolume: Preparation = (volume, _, context) => ({
   status: { phase: 'Pending', lastPhaseTransitionTime: timestampOf(context.now()) },
 })
 
-/** The requester is whoever sends the request, whatever it claims. */
+/** The API server sets the requester from the authenticated user, whatever the object says. */
 const createSigningRequest: Preparation = (object, { user }) => {
   const spec: JsonObject = { ...user }
   const known = Object.entries(spec).filter(([, value]) => Object.keys(value ?? {}).length > 0)

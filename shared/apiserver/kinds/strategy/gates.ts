@@ -7,8 +7,8 @@ import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
 type Drop = (object: JsonObject) => JsonObject
 
 /**
- * A feature gate, the minor version that turns it on by default, and what goes while it is off.
- * Versions before `from` refuse the field instead.
+ * A feature gate, the minor version that enables it by default, and the fields that are dropped
+ * while it is off. Versions before `from` reject the field instead.
  */
 type Gate = readonly [name: string, since: number, drop: Drop, from?: number]
 

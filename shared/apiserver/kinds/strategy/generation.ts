@@ -33,7 +33,10 @@ const COUNTED: Readonly<Record<string, readonly string[]>> = {
 
 const POD_GENERATION_SINCE = 33
 
-/** Starts `metadata.generation` or advances it. A custom resource counts all but its metadata. */
+/**
+ * Sets or increments `metadata.generation`. For a custom resource, any change outside the metadata
+ * increments it.
+ */
 export const withGeneration: Preparation = (object, { resource, oldObject }, { cluster }) => {
   const key = resourceText(resource.gvr)
   const paths = COUNTED[key] ?? COUNTED[resource.gvr.group]

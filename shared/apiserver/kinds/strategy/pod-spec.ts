@@ -29,7 +29,7 @@ export function compareAmounts(a: JsonValue | undefined, b: JsonValue | undefine
   return a === b ? 0 : compareQuantities(amountOf(a), amountOf(b))
 }
 
-/** Resources of the Pod itself count in place of those of its containers. */
+/** Pod-level resources take precedence over those of the containers. */
 export function qosClassOf(spec: JsonObject): string {
   const containers = [...objectsAt(spec, 'containers'), ...objectsAt(spec, 'initContainers')]
   const pairs = (spec.resources ? [spec] : containers).flatMap(({ resources }) =>

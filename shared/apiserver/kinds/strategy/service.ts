@@ -6,7 +6,9 @@ import { editedAt, type Preparation, withValue } from './edit.ts'
 /** Stand-ins for what the API server draws at random, from its default ranges. */
 const CLUSTER_IPS = { IPv4: '10.0.0.10', IPv6: 'fd00::a' }
 export const NODE_PORTS = { first: 30_000, last: 32_767 }
-/** Away from the round numbers that a later manifest may name. A dry run does start at the first. */
+/**
+ * This avoids the round numbers that a later manifest may use. A dry run starts at the first port.
+ */
 const FIRST_DRAWN_PORT = 30_617
 
 type Condition = (spec: JsonObject) => boolean

@@ -14,8 +14,8 @@ export const MAX_FIELD_ERRORS = 200
 export type TextRule = (text: string) => string[]
 
 /**
- * A place in an object under validation. As in Go, a missing field reads as its zero value. All
- * places of one object add to the same list of errors, so the order of checks is that of the message.
+ * A field of an object under validation. As in Go, a missing field reads as its zero value. All
+ * fields of one object share one list of errors, so the message follows the order of the checks.
  */
 export class ObjectField {
   /** Null if the field is missing. */

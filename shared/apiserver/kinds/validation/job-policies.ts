@@ -20,7 +20,6 @@ export function shownPolicy({ path, value }: ObjectField): JsonValue {
   return internal(value, { Rules: path.endsWith('successPolicy') ? SUCCESS_RULE : FAILURE_RULE })
 }
 
-/** The `podFailurePolicy` of a Job's spec. */
 export function checkFailurePolicy(spec: ObjectField): void {
   const pod = spec.at('template').at('spec')
   const containers = ['containers', 'initContainers'].flatMap((list) => [
@@ -72,7 +71,6 @@ function checkExitCodes(codes: ObjectField, containers: readonly string[]): void
     values.invalid('must be ordered')
 }
 
-/** The `successPolicy` of a Job's spec. */
 export function checkSuccessPolicy(spec: ObjectField): void {
   const policy = spec.at('successPolicy')
   const rules = policy.at('rules')

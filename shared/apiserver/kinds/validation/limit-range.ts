@@ -7,7 +7,7 @@ import { containerResourceErrors, isExactResource, resourceNameErrors } from './
 const DEFAULTS = ['default', 'defaultRequest']
 const BOUNDS = ['max', 'min', ...DEFAULTS, 'maxLimitRequestRatio']
 
-/** The lesser bound, the greater, the one that is blamed, and what the message calls the first two. */
+/** The lesser bound, the greater, the field that is reported, and the names of the two bounds. */
 const ORDER = [
   ['min', 'max', 'min', 'min', 'max'],
   ['min', 'defaultRequest', 'defaultRequest', 'min', 'default request'],

@@ -6,7 +6,6 @@ import { checkSelector } from './selector.ts'
 
 const GROUP = 'rbac.authorization.k8s.io'
 
-/** A Role or a ClusterRole. */
 export const checkRole: KindCheck = (role) => {
   for (const rule of role.at('rules').items) {
     rule.at('verbs').require('verbs must contain at least one value')
@@ -30,7 +29,6 @@ export const checkRole: KindCheck = (role) => {
   }
 }
 
-/** A RoleBinding or a ClusterRoleBinding. */
 export const checkRoleBinding: KindCheck = (binding, old) => {
   const isNamespaced = binding.at('metadata').has('namespace')
   const role = binding.at('roleRef')

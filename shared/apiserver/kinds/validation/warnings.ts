@@ -28,7 +28,7 @@ const BY_KIND: Readonly<Record<string, (object: ObjectField) => string[]>> = {
   services: serviceWarnings,
 }
 
-/** What the API server remarks on a valid object. */
+/** Yields the API server's warnings about a valid object. */
 export function* warningsAbout(
   object: ObjectField,
   old: ObjectField,

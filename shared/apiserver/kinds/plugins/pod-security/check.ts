@@ -60,7 +60,7 @@ export function setters(holders: JsonObject[], spec: JsonObject): string {
   return [holders.includes(spec) && 'pod', containers].filter(Boolean).join(' and ')
 }
 
-/** A violation, unless `who` is empty. */
+/** Returns a violation, unless `who` is empty. */
 export function blame(reason: string, who: string, what: string): PodViolation | undefined {
   return who === '' ? undefined : [reason, `${who} ${what}`]
 }

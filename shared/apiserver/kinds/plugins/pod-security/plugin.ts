@@ -47,7 +47,7 @@ function checkPod(pod: JsonObject, request: RequestAttributes, context: ChainCon
   if (request.oldObject && isJsonEqual(images(pod), images(request.oldObject))) return
   const standards = standardsOf(context.namespace(request.namespace) ?? {})
   const { enforce, audit, warn } = standards
-  // The API server annotates these too, which would tell a reader nothing.
+  // The API server annotates these too, but the annotation has no useful information.
   if ([enforce, audit, warn].every(({ level }) => level === 'privileged')) return
   context.annotate(`${POD_SECURITY_PREFIX}enforce-policy`, standardText(enforce))
   const refusal = shortfall(pod, enforce, context)

@@ -66,7 +66,7 @@ export function mayBeStricter(after: PodStandard, before: PodStandard): boolean 
   )
 }
 
-/** How a Pod or pod template falls short. A version beyond the server's counts as the server's. */
+/** Lists the violations of a Pod or template. A version newer than the server's is capped to it. */
 export function violationsOf(
   pod: JsonObject,
   { level, version }: PodStandard,

@@ -14,7 +14,6 @@ import { quoted } from '../printed.ts'
 import { childNodes, INT_OR_STRING, isUnchanged, type SchemaNode } from './node.ts'
 import { formatOf, patternOf } from './strings.ts'
 
-/** Checks a value against the OpenAPI keywords of its schema. */
 export function checkOpenApi(node: SchemaNode): void {
   if (isUnchanged(node)) return
   const { field, schema } = node
@@ -84,7 +83,7 @@ function checkString({ field, schema }: SchemaNode): void {
     wrongType(field, stringAt(schema, 'format'), field.text)
 }
 
-/** The relative error that `multipleOf` forgives in a quotient of floats. */
+/** The relative error that `multipleOf` tolerates in a quotient of floats. */
 const EPSILON = 1e-9
 
 function checkNumber({ field, schema }: SchemaNode): void {

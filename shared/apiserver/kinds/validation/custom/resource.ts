@@ -23,7 +23,6 @@ import { RuleRun } from './rules.ts'
 const UNCHECKED =
   'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation'
 
-/** The checks of a custom resource, or of its status. */
 export function customCheck({ kind, subresource }: ServedResource): KindCheck {
   const schema = objectAt(kind.custom?.version, 'schema', 'openAPIV3Schema')
   return (object, old, context) => {
@@ -37,7 +36,7 @@ export function customCheck({ kind, subresource }: ServedResource): KindCheck {
     else checkOpenApi(root)
     checkReplicas(object, objectAt(kind.custom?.version, 'subresources', 'scale'))
     visitNodes(root, checkEmbedded)
-    // One duplicate in the stored object excuses all.
+    // If the stored object already has a duplicate, all duplicates are accepted.
     if (old.passes(() => visitNodes({ field: old, schema }, checkDistinct)))
       visitNodes(root, checkDistinct)
     if (!object.errors.some(isBlocking)) new RuleRun(context).check(root)
@@ -59,7 +58,7 @@ function checkStatus(root: SchemaNode): void {
   )
 }
 
-/** Rules count on types and sizes, and do not run where those are wrong. */
+/** Rules rely on types and sizes, so they do not run if those are wrong. */
 function isBlocking({ type, detail = '' }: FieldError): boolean {
   return (
     ['Required value', 'Unsupported value', 'Too long', 'Too many'].includes(type) ||

@@ -74,8 +74,8 @@ function formatOf(schema: JsonObject) {
 }
 
 /**
- * A value as a rule sees it. Sets and map lists are equal in any order, so those of `oldSelf` are put
- * in the order that they have in `like`, the new value.
+ * A value as a rule sees it. Sets and map lists are equal in any order, so those of `oldSelf` are
+ * put in the order that they have in `like`, the new value.
  */
 export function selfValue(value: JsonValue, schema: JsonObject, like?: JsonValue): CelValue {
   if (Array.isArray(value)) {

@@ -5,7 +5,6 @@ import { internal } from '../printed.ts'
 const SOURCES = ['resourceClaimName', 'resourceClaimTemplateName']
 const CLAIM = { Name: '', ResourceClaimName: null, ResourceClaimTemplateName: null }
 
-/** The `resourceClaims` of a Pod. */
 export function checkPodClaims(claims: ObjectField): void {
   const seen = new Set<string>()
   for (const claim of claims.items) {

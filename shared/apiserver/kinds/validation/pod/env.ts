@@ -65,7 +65,6 @@ const VALUE_SOURCES: MemberChecks = {
 const MAP_SOURCES: MemberChecks = { configMapRef: checkMapRef, secretRef: checkMapRef }
 const SEVERAL = 'may not have more than one field specified at a time'
 
-/** `env` and `envFrom` of a container. */
 export function checkEnvironment(container: ObjectField, minor: number): void {
   const nameRule = minor >= RELAXED_NAMES_SINCE ? relaxedName : strictName
   for (const variable of container.at('env').items) {

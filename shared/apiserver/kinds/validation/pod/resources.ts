@@ -24,7 +24,6 @@ export function isFractional(quantity: ObjectField): boolean {
   return amount.scale < 0 && !roundedUp(amount.value, amount.scale, 0).equals(amount)
 }
 
-/** The `requests` and `limits` of a container or a Pod. */
 export function checkResources(resources: ObjectField): void {
   const [limits, requests] = [resources.at('limits'), resources.at('requests')]
   for (const [name, limit] of limits.entries) {

@@ -12,7 +12,10 @@ import { checkOs, checkPodSecurity } from './security.ts'
 import { checkVolumes } from './volumes.ts'
 import { checkHostProcess } from './windows.ts'
 
-/** By minor version. A ReplicaSet has the very spec of its Deployment, and a Job that of its CronJob. */
+/**
+ * Caches valid specs by minor version. A ReplicaSet shares the spec object of its Deployment, and a
+ * Job that of its CronJob.
+ */
 const validSpecs = new Map<number, WeakSet<object>>()
 
 export function checkTemplate(template: ObjectField, minor: number): void {

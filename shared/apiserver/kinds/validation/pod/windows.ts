@@ -45,7 +45,7 @@ function userNameErrors(name: string): string[] {
   ).map((message) => `runAsUserName's ${message}`)
 }
 
-/** A Pod runs on the host of a Windows node whole, or not at all. */
+/** Either all containers of a Pod are Windows host processes, or none is. */
 export function checkHostProcess(spec: ObjectField, containers: readonly ObjectField[]): void {
   const settingOf = (holder: ObjectField) =>
     holder.at('securityContext').at('windowsOptions').at('hostProcess')
