@@ -68,7 +68,8 @@ export class DiskWatch {
       this.#folders.set(folder, watched)
     } catch (thrown) {
       const { code = '' } = thrown as NodeJS.ErrnoException
-      const reason = code === 'ENOSPC' ? 'the system limit on file watches is reached' : fileReason(thrown)
+      const reason =
+        code === 'ENOSPC' ? 'the system limit on file watches is reached' : fileReason(thrown)
       if (!UNREADABLE.includes(code))
         this.#failure ??= badInput(`cannot watch ${folder}: ${reason}`)
     }

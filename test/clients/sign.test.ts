@@ -175,7 +175,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     const wrong = await countersign(`sign ${image} --key v${version}.key`, {
       env: { COSIGN_PASSWORD: '' },
     })
-    expect(wrong).toMatchObject({ code: 2, stderr: expect.stringContaining('does not open') })
+    expect(wrong).toMatchObject({ code: 2, stderr: expect.stringContaining('wrong password for') })
     await passes(countersign(`sign ${image} --key v${version}.key`, { env }))
     await expectVerdict(image, `v${version}.pub`, 'bundle')
   })

@@ -99,9 +99,9 @@ function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResul
 }
 
 const HELP = `
-Policies and exceptions are read as \`countersign build\` reads them, with the config's keys, credentials
-and trusted roots. References between the config and its policies are checked too, unless --config
-comes with other paths than its policy folder.
+Policies and exceptions are read as \`countersign build\` reads them, with the config's keys,
+credentials and trusted roots. References between the config and its policies are checked too,
+unless --config is used with paths other than its policy folder.
 
 Warnings are about valid but suspicious things: gaps in what a policy covers, and fields that
 Kyverno accepts but does not enforce, with what they do here.

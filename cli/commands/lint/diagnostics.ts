@@ -43,7 +43,8 @@ export async function lintFiles(
   named: string | undefined,
 ): Promise<LintResult> {
   if (named === undefined && paths.length === 0) {
-    const message = 'no countersign.yaml found in this folder or its parents: name files or folders, or use --config'
+    const message =
+      'no countersign.yaml found in this folder or its parents: name files or folders, or use --config'
     throw new AdmissionError('CONFIG_INVALID', message)
   }
   const config = named === undefined ? undefined : await lintConfig(named)
@@ -149,7 +150,9 @@ async function deploymentDiagnostics(
       'CONFIG_INVALID',
     )
   if (policies.length === 0) {
-    return [error('policies', 'contains no policy; a deployment without policies would admit everything')]
+    return [
+      error('policies', 'contains no policy; a deployment without policies would admit everything'),
+    ]
   }
   try {
     await createDeployment(read.config, policies)

@@ -84,7 +84,9 @@ function predicateTypeOf(type: string): string {
   const full = expanded !== undefined && 'intoto' in expanded ? expanded.intoto : type
   if (full === SIGN_PREDICATE) throw badInput(`--type ${type} is a signature: use countersign sign`)
   if (/^\S*[:/]\S*$/.test(full)) return full
-  throw badInput(`--type ${JSON.stringify(type)} must be a URI or a cosign predicate name, such as cyclonedx`)
+  throw badInput(
+    `--type ${JSON.stringify(type)} must be a URI or a cosign predicate name, such as cyclonedx`,
+  )
 }
 
 /** The predicate as JSON. Policies read it the same whether cosign or this command wrapped it. */
@@ -123,7 +125,8 @@ function objectIn(file: string, text: string): JsonObject {
   }
   if (!isJsonObject(value)) throw refused()
   for (const { 1: half, index } of text.matchAll(ESCAPES)) {
-    if (half) throw refused(` that cosign reads: \\${half} at offset ${index} is an unpaired surrogate`)
+    if (half)
+      throw refused(` that cosign reads: \\${half} at offset ${index} is an unpaired surrogate`)
   }
   return value
 }

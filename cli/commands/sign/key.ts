@@ -72,12 +72,16 @@ async function passwordOf(io: Io, key: string, { passwordFile }: KeyOptions): Pr
   if (passwordFile !== undefined) return readSecret(io, '--password-file', passwordFile)
   const password = io.env.COSIGN_PASSWORD ?? (await io.ask?.(`Password of ${key}: `, 'secret'))
   if (password !== undefined) return password
-  throw badInput(`${key} is encrypted: set COSIGN_PASSWORD (it may be empty), or use --password-file`)
+  throw badInput(
+    `${key} is encrypted: set COSIGN_PASSWORD (it may be empty), or use --password-file`,
+  )
 }
 
 async function keyInKms(io: Io, text: string, options: KeyOptions): Promise<KeySigner> {
   if (!text.startsWith('awskms://')) {
-    throw badInput(`${text.split(':')[0]}:// keys are not supported for signing: use awskms:// or a key file`)
+    throw badInput(
+      `${text.split(':')[0]}:// keys are not supported for signing: use awskms:// or a key file`,
+    )
   }
   const reference = parseKmsReference(text)
   const named = 'keyId' in reference ? reference : undefined

@@ -96,7 +96,10 @@ export function withSigningOptions(command: Command): Command {
     keyless('--oidc-issuer <url>', 'where the browser logs in (default: that of the instance)'),
     keyless('--oidc-client-id <id>', 'the client at that issuer (default: sigstore)'),
     keyless('--oidc-client-secret-file <file>', 'the OIDC client secret, if any'),
-    keyless('--oidc-redirect-url <url>', 'the loopback redirect URL (default: any free port of localhost)'),
+    keyless(
+      '--oidc-redirect-url <url>',
+      'the loopback redirect URL (default: any free port of localhost)',
+    ),
   ]
   const services = [
     new Option('--tlog-upload', 'record the signature in a log (default for keyless only)'),

@@ -46,10 +46,7 @@ export function testCommand(cli: Cli): Command {
     .option('--record <folder>', 'record registry responses as such layouts')
     .option('--offline', 'make no network calls; an image without a layout is inconclusive')
     .option('--pin', 'pin images first, as the mutating webhook does in a cluster')
-    .option(
-      '--strict',
-      'fail an expected pass or skip if the policy does not match the resource',
-    )
+    .option('--strict', 'fail an expected pass or skip if the policy does not match the resource')
     .option('--plain-http <host...>', 'registries to reach without TLS')
     .addOption(
       new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),

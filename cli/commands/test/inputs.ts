@@ -101,9 +101,7 @@ export async function readInputs(test: TestDocument, warn: Warn): Promise<Inputs
 /** The objects of a file or of the files of a folder. */
 async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
   const files = await readPolicyFiles(where, ({ file }) =>
-    warn(
-      `${file} has no resources: it is empty, or its name does not end in .yaml, .yml or .json`,
-    ),
+    warn(`${file} has no resources: it is empty, or its name does not end in .yaml, .yml or .json`),
   )
   return files.flatMap(({ file, text: content }) =>
     documentsOf(file, content).flatMap((value) => {

@@ -88,8 +88,7 @@ async function rowsOfTest(
   const others = results.length - ours.length
   const rows = ours.flatMap((result) => rowsOf(result, evaluation))
   if (rows.length > 0 || (others > 0 && policies.length === 0)) return { rows, others }
-  const error =
-    'the test has no expected result for an image policy, so it could never fail'
+  const error = 'the test has no expected result for an image policy, so it could never fail'
   return { rows, others, error }
 }
 

@@ -52,7 +52,8 @@ export function findParams(
   }
   const which = name ? `"${name}"` : `that matches ${stringifyJson(selector)}`
   const sought = `${resource.kind.gvk.kind} ${which}${namespace && ` in namespace ${namespace}`}`
-  if (!cluster.isComplete) context.assume(`there is no ${sought}; add it to the input if the cluster has one`)
+  if (!cluster.isComplete)
+    context.assume(`there is no ${sought}; add it to the input if the cluster has one`)
   return { status: 'missing', sought }
 }
 

@@ -33,7 +33,11 @@ test('build says in which order to deploy and to apply webhooks', async () => {
 
 describe('build --out', () => {
   test.each([
-    { name: 'that is a file', out: 'file', reason: /there is a file|a parent in the path is not a folder/ },
+    {
+      name: 'that is a file',
+      out: 'file',
+      reason: /there is a file|a parent in the path is not a folder/,
+    },
     { name: 'below a file', out: 'file/below', reason: /a parent in the path is not a folder/ },
     { name: 'with a name that is too long', out: 'x'.repeat(300), reason: /the name is too long/ },
   ])('$name is bad input, and said so', async ({ out, reason }) => {

@@ -198,7 +198,7 @@ ${clusters}
     const files = { 'countersign.yaml': config(CLUSTER), 'policies/a.yaml': '' }
     const { code, out } = await lint(files, '--config', '@/countersign.yaml')
     expect(code).toBe(1)
-    expect(out).toContain('@/countersign.yaml:1:11: error: policies: holds no policy')
+    expect(out).toContain('@/countersign.yaml:1:11: error: policies: contains no policy')
   })
 
   test('JSON has the same findings', async () => {

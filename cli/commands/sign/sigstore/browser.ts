@@ -90,7 +90,8 @@ async function logIn(
   const called = callback(server, redirect, state)
   io.err(`Log in at this address, if no browser opens it:\n  ${url.href}\n`)
   openBrowser(url, io.env)
-  const late = () => badInput(`the browser login timed out after ${BROWSER_LOGIN_MS / 1000} seconds`)
+  const late = () =>
+    badInput(`the browser login timed out after ${BROWSER_LOGIN_MS / 1000} seconds`)
   const answer = await withTimeout(io.signal, BROWSER_LOGIN_MS, 'login', () => called, late)
   const response = await oauth.authorizationCodeGrantRequest(
     provider,

@@ -94,7 +94,9 @@ function refuseUnfit(instance: SigstoreInstance, options: SigningOptions): void 
       throw badInput('--layout tag cannot hold an entry of Rekor v2')
     }
     if (logs.length > 1 || timestampAuthorities.length > 1) {
-      throw badInput('--layout tag holds one log entry and one timestamp; the Sigstore instance requires more')
+      throw badInput(
+        '--layout tag holds one log entry and one timestamp; the Sigstore instance requires more',
+      )
     }
   }
   const hasTime = timestampAuthorities.length > 0 || logs.some(({ version }) => version === 1)

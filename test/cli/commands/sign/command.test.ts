@@ -155,7 +155,7 @@ test.each([
 })
 
 test.each([
-  ['sign IMAGE IMAGE:missing', 'the registry has no manifest missing'],
+  ['sign IMAGE IMAGE:missing', 'manifest missing not found in the registry'],
   ['sign IMAGE IMAGE:missing 127.0.0.1:5000', 'is a host, not an image'],
   ['sign IMAGE Not/valid!', 'the repository must have'],
   ['sign IMAGE -a stage', 'expected key=value'],

@@ -108,7 +108,11 @@ test.each<[string, Partial<Io>, string]>([
 })
 
 test.each([
-  ['the key itself', pem, 'secrets must not be passed as arguments: give --key a file, or env://NAME'],
+  [
+    'the key itself',
+    pem,
+    'secrets must not be passed as arguments: give --key a file, or env://NAME',
+  ],
   [
     'an unset variable, which is not keyless',
     '',

@@ -65,7 +65,12 @@ describe('logins', () => {
     ['a helper that is missing', { credsStore: 'gone' }, '', 'is not on the PATH'],
     ['a path for a helper', { credsStore: '../x' }, '', 'is not the name of a program'],
     ['a helper that fails', { credsStore: 'own' }, `echo ${login.password}; exit 3`, 'failed (3)'],
-    ['a helper without JSON', { credsStore: 'own' }, `echo ${login.password}`, 'without a login'],
+    [
+      'a helper without JSON',
+      { credsStore: 'own' },
+      `echo ${login.password}`,
+      'returned no credentials',
+    ],
     ['a wrong password', { credsStore: 'own' }, answers('x', login.password), 'answered 401'],
   ])('with %s, nothing is signed and no secret is shown', async (_, config, script, message) => {
     const own = await ownRegistry({ auth: { kind: 'bearer', ...login, anonymousPull: true } })
@@ -138,7 +143,7 @@ describe('a tag that signers share', () => {
     const [, repository = '', hex] = /\/(.*)@sha256:(.*)/.exec(image)!
     await pushImage({ url: own.url, repository }, { text: 'another', tag: `sha256-${hex}` })
     const { code, err } = await run(`sign ${image} ${KEY}`)
-    expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('is left as it is') })
+    expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('was not changed') })
   })
 
   test('is written where the referrers API leads out of the registry', async () => {

@@ -98,7 +98,7 @@ describe('which services see a signature', () => {
   })
 
   test.each([
-    ['--rekor-url URL', 'no URL of Fulcio is known'],
+    ['--rekor-url URL', 'the URL of Fulcio is not set'],
     ['--fulcio-url URL', 'needs a timestamp authority or Rekor v1'],
     ['--fulcio-url URL --rekor-url URL --rekor-version 2', 'needs a timestamp authority'],
     ['--fulcio-url URL --rekor-url URL?secret', 'without user, query or fragment'],
@@ -118,7 +118,7 @@ describe('which services see a signature', () => {
   test('none without the right to push', async () => {
     const image = await newImage()
     registry.errors.add({ kind: 'status', status: 403 }, { on: /^POST/ })
-    expect(await run(`sign ${image} ${CONFIG}`, withToken())).toEqual(refused('right to push'))
+    expect(await run(`sign ${image} ${CONFIG}`, withToken())).toEqual(refused('push permission'))
     expect(services.calls).toEqual([])
   })
 })

@@ -208,7 +208,8 @@ describe('params', () => {
     'their absence is a guess unless the cluster is complete (%s)',
     async (isComplete) => {
       const { assumptions } = await play(withParams({ name: 'x' }), CREATE, { isComplete })
-      const guess = 'there is no ConfigMap "x" in namespace default; add it to the input if the cluster has one'
+      const guess =
+        'there is no ConfigMap "x" in namespace default; add it to the input if the cluster has one'
       expect(assumptions).toEqual(isComplete ? [] : [guess])
     },
   )
