@@ -56,7 +56,7 @@ function readImages(reader: Reader, list: JsonValue | undefined): string[] {
     return []
   }
   if (list.length > MAX_REVIEWED_IMAGES) {
-    const message = `the ImageReview has ${list.length} images, at most ${MAX_REVIEWED_IMAGES} may be`
+    const message = `the ImageReview has ${list.length} images; the limit is ${MAX_REVIEWED_IMAGES}`
     throw new AdmissionError('IMAGE_LIST_INVALID', message)
   }
   return list.flatMap((container, index) => {

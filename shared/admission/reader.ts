@@ -50,7 +50,7 @@ export class Reader {
       return undefined
     }
     if (value.length > MAX_IDENTIFIER_CHARS) {
-      this.addError(path, `has ${value.length} characters, at most ${MAX_IDENTIFIER_CHARS} may be`)
+      this.addError(path, `has ${value.length} characters; the limit is ${MAX_IDENTIFIER_CHARS}`)
       return undefined
     }
     return value

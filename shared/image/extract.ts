@@ -86,7 +86,7 @@ export function extractImages(request: AdmissionRequest): Extraction {
   }
   if (errors.length > 0) throw invalid(errors)
   if (images.length > MAX_IMAGES) {
-    const message = `the object has ${images.length} images, at most ${MAX_IMAGES} may be`
+    const message = `the object has ${images.length} images; the limit is ${MAX_IMAGES}`
     throw new AdmissionError('IMAGE_LIST_INVALID', message)
   }
   return { images, map }

@@ -25,7 +25,7 @@ const TAG = /^[A-Za-z0-9_.-]{1,128}$/
  */
 export function parseReference(text: string): ImageReference {
   if (text.length > MAX_REFERENCE_CHARS) {
-    throw invalid(text, `it has ${text.length} characters, at most ${MAX_REFERENCE_CHARS} may be`)
+    throw invalid(text, `it has ${text.length} characters; the limit is ${MAX_REFERENCE_CHARS}`)
   }
   const at = text.indexOf('@')
   const name = at < 0 ? text : text.slice(0, at)

@@ -26,7 +26,7 @@ const REFUSED: readonly [RegExp, string][] = [
   ],
   [
     /[\x85\u2028\u2029]/,
-    'kubectl takes this invisible character for a line break: remove it, or use an escape',
+    'kubectl reads this invisible character as a line break: remove it, or use an escape',
   ],
 ]
 
@@ -34,7 +34,7 @@ const REFUSED: readonly [RegExp, string][] = [
 export function parsePart(part: TextPart): ParsedPart {
   const excess = excessOf(part)
   if (excess !== undefined) {
-    const message = `too much for one document: more than ${excess}. Only a complete List may be larger`
+    const message = `the document is too large: more than ${excess}. Only a complete List may be larger`
     return { text: '', errors: [{ message, offset: 0 }] }
   }
   const text = part.text.includes('\r') ? part.text.replaceAll(/\r\n?/g, '\n') : part.text

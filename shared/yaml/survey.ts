@@ -52,7 +52,7 @@ const REFUSALS: Readonly<Record<string, [(token: LexedToken) => boolean, string]
   ],
   'double-quoted-scalar': [
     ({ source }) => hasJsonOnlyEscape(source),
-    'kubectl reads no escaped slashes or surrogates in YAML: write the character itself',
+    'kubectl cannot read escaped slashes or surrogates in YAML: write the character itself',
   ],
 }
 
@@ -68,7 +68,8 @@ export function survey(text: string): number[] | TextError {
     const { type, source, offset } = token
     count += /^[,[\]{}]$/.test(source) ? PUNCTUATION_TOKENS : 1
     if (count > MAX_DOCUMENT_TOKENS) {
-      const message = 'too much for one document, unless it is free of anchors, tags and mistakes'
+      const message =
+        'the document is too large: at this size it must have no anchors, tags or syntax errors'
       return { message, offset: 0 }
     }
     if (type === 'comment') comments.push(offset)

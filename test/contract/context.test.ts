@@ -164,7 +164,7 @@ describe('a cluster with an authority of its own', () => {
   test('there is no Worker of it, and why', () => {
     expect(served.bundles).not.toHaveProperty('worker')
     expect(noWorkerBecause(deployment)).toBe(
-      'no Worker is built: Workers trust public authorities only, and clusters[0].api.caFile is one of its own',
+      'skipping the Worker: Workers only trust public CAs, but clusters[0].api.caFile is set',
     )
   })
 

@@ -282,7 +282,7 @@ describe('images', () => {
     expect(await ask([...images, 'one:more'])).toMatchObject({
       status: 200,
       allowed: false,
-      reason: `the ImageReview has ${MAX_REVIEWED_IMAGES + 1} images, at most ${MAX_REVIEWED_IMAGES} may be`,
+      reason: `the ImageReview has ${MAX_REVIEWED_IMAGES + 1} images; the limit is ${MAX_REVIEWED_IMAGES}`,
     })
   })
 })

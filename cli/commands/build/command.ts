@@ -36,13 +36,13 @@ export function buildCommand(cli: Cli): Command {
   return new Command('build')
     .description('Check config and policies and build the Lambda and Worker bundles around them.')
     .addOption(configOption('required'))
-    .option('--out <folder>', 'where the bundles go', 'dist')
+    .option('--out <folder>', 'output folder for the bundles', 'dist')
     .option(
       '--cluster <name...>',
       'build for these clusters and their policies only (default: all)',
     )
     .option('--pin-keys', 'fetch public keys from AWS KMS now and embed them')
-    .option('--budgets', 'measure cold starts, too, and fail past a budget')
+    .option('--budgets', 'also measure cold starts, and fail if a budget is exceeded')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(cli.action('build', (options: BuildCommandOptions) => run(cli.io, options)))
@@ -96,7 +96,7 @@ async function timed(reports: readonly BundleReport[]): Promise<Measured[]> {
 }
 
 const R2_NOTE =
-  'policyBundle.r2 is for the Worker: the Lambda functions cannot read it, and count as functions without a bundle'
+  'policyBundle.r2 is for the Worker: the Lambda functions cannot read it, and behave as if no policy bundle were available'
 
 /** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
 async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
@@ -108,7 +108,7 @@ async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
       keys.map(({ keyId }) => keyId),
       'key',
       'keys',
-    )} as of ${fetchedAt}: a key that is disabled later counts until the next build\n`,
+    )} as of ${fetchedAt}: a key that is disabled later stays trusted until the next build\n`,
   )
   return deployment
 }
@@ -187,14 +187,14 @@ function counted(items: readonly string[], one: string, many: string): string {
 }
 
 const HELP = `
-Every fault of the config and the policies is reported with its file, line and path, and nothing is
+Every error in the config and the policies is reported with its file, line and path, and nothing is
 built. The bundles hold names of secrets, never secrets: Lambda and Node find them in the
 environment, Workers in their bindings.
 
 Examples:
   $ countersign build
   $ countersign build --config prod/countersign.yaml --out build/prod
-  $ countersign build --cluster prod-eu --out build/prod-eu   # functions of its own for one cluster
+  $ countersign build --cluster prod-eu --out build/prod-eu   # separate functions for one cluster
   $ countersign build --budgets --output json
   $ countersign build --pin-keys --out build/edge     # functions need no credentials for these keys
 `

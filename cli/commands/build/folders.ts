@@ -17,7 +17,7 @@ const BUNDLE_FILE = /\.(mjs|mjs\.LEGAL\.txt)$/
 export async function assertReplaceable(folder: string): Promise<void> {
   const other = await foreignIn(folder)
   if (other === undefined) return
-  const message = `${folder} ${other}: name another folder with --out, or remove it`
+  const message = `${folder} ${other}: choose another folder with --out, or remove it`
   throw new CommandError(message)
 }
 
@@ -33,7 +33,7 @@ async function foreignIn(folder: string): Promise<string | undefined> {
   if (!there.isDirectory()) return 'is a file'
   const entries = await readdir(folder, { withFileTypes: true })
   const other = entries.find((entry) => !entry.isFile() || !BUNDLE_FILE.test(entry.name))
-  return other && `holds ${other.name}, which no bundle has`
+  return other && `contains ${other.name}, which is not part of a bundle`
 }
 
 /** Replaces earlier function bundles with these, and rolls all back if one cannot be written. */

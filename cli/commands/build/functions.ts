@@ -62,7 +62,7 @@ export function noWorkerBecause({ config }: Deployment): string | undefined {
   const index = config.clusters.findIndex(({ api }) => api?.ca !== undefined)
   return index < 0
     ? undefined
-    : `no Worker is built: Workers trust public authorities only, and clusters[${index}].api.caFile is one of its own`
+    : `skipping the Worker: Workers only trust public CAs, but clusters[${index}].api.caFile is set`
 }
 
 /**

@@ -43,7 +43,7 @@ export function celCommand(cli: Cli): Command {
     .addOption(
       new Option('--profile <name>', 'the CEL environment').choices(PROFILES).default('kubernetes'),
     )
-    .option('--kubernetes <version>', 'the version to imitate, 1.30 to 1.38')
+    .option('--kubernetes <version>', 'the version to emulate, 1.30 to 1.38')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
@@ -87,7 +87,9 @@ function filesOf(options: CelOptions): Files {
 /** Rejects options that would have no effect in NDJSON mode, where each line has its inputs. */
 function rejectUnusedOptions({ output, ...options }: CelOptions, files: Files): void {
   if (files.length > 0 || options.var.length > 0 || output !== 'text') {
-    throw invalid('inputs, --var and --output go with an expression; NDJSON lines bring their own')
+    throw invalid(
+      'inputs, --var and --output require an expression argument; NDJSON lines have their own',
+    )
   }
 }
 
@@ -98,7 +100,7 @@ async function requestOf(
   files: Files,
 ): Promise<CelRequest> {
   if (kubernetes !== undefined && profile !== 'kubernetes') {
-    throw invalid('--kubernetes goes with --profile kubernetes')
+    throw invalid('--kubernetes requires --profile kubernetes')
   }
   const variables = texts.map(variableOf)
   if (profile !== 'spec') {
@@ -106,7 +108,9 @@ async function requestOf(
     return { profile, expr, variables, ...input }
   }
   if (files.length > 0 || variables.length > 0) {
-    throw invalid('--profile spec knows no inputs and no --var; NDJSON lines can bind variables')
+    throw invalid(
+      '--profile spec does not support inputs or --var; NDJSON lines can bind variables',
+    )
   }
   const nothing = { vars: {}, bindings: {}, container: '', functions: [] }
   return { profile, expr, ...nothing, disableCheck: false, checkOnly: false }
@@ -114,7 +118,7 @@ async function requestOf(
 
 async function inputOf(io: Io, files: Files): Promise<Input> {
   if (files.filter(({ file }) => file === '-').length > 1) {
-    throw invalid('standard input can be one input only')
+    throw invalid('only one input can be read from standard input')
   }
   const input: Partial<Record<InputName, JsonValue>> = {}
   for (const { name, file } of files) input[name] = await readObject(io, file)
@@ -123,14 +127,14 @@ async function inputOf(io: Io, files: Files): Promise<Input> {
 
 function variableOf(text: string): PolicyVariable {
   const match = /^\s*([A-Za-z_]\w*)\s*=(.*)$/s.exec(text)
-  if (match === null) throw invalid(`--var wants name=expression, not ${JSON.stringify(text)}`)
+  if (match === null) throw invalid(`--var: expected name=expression, got ${JSON.stringify(text)}`)
   const [, name = '', expr = ''] = match
   return { name, expr }
 }
 
 function minorOf(version: string): number {
   const minor = /^v?1\.(\d{1,3})$/.exec(version)?.[1]
-  if (minor === undefined) throw invalid(`--kubernetes wants a version such as 1.33`)
+  if (minor === undefined) throw invalid(`--kubernetes: expected a version such as 1.33`)
   return Number(minor)
 }
 
@@ -167,13 +171,13 @@ docs/reference/limits.md#kubernetes-versions says where each version differs fro
 An input that is not given is null once any is given; before that, no name is bound. YAML is read as
 kubectl sends it, so 1.0 is an int there; in JSON it is a double.
 
-NDJSON: each line is an object, each answer a line in the same order.
+NDJSON: each line is an object, and each result is a line in the same order.
   in   {expr, input?: {object, oldObject, request, params, namespaceObject},
         variables?: [{name, expr}], profile?}
        {profile: spec, expr, vars?: {name: type}, bindings?: {name: value}, container?,
         disableCheck?}
   out  {phase, type, value, cost, varCost, error}, phase ok, parse, check, program, eval, or input
-       for a line that is no request. Values have their type: {int: "1"}, {list: [...]}
+       for an invalid request line. Values have their type: {int: "1"}, {list: [...]}
 
 Exit codes: 0 a value (NDJSON: every line was read), 1 an error of the expression, 2 bad input.
 

@@ -22,7 +22,8 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
 export function localHost(now: () => number): Host {
   return ({ name, args }: HostCall): HostAnswer => {
     const answer = Object.hasOwn(ANSWERS, name) ? ANSWERS[name] : undefined
-    if (answer === undefined) return { kind: 'error', message: `${name}: nobody answers here` }
+    if (answer === undefined)
+      return { kind: 'error', message: `${name}: not available in countersign cel` }
     try {
       return { kind: 'value', value: answer(args[0], now) }
     } catch (thrown) {

@@ -21,7 +21,8 @@ export async function readObject(io: Io, file: string): Promise<JsonValue> {
   if (more.length > 0) {
     throw new AdmissionError('YAML_INVALID', `${name} has ${1 + more.length} documents, not one`)
   }
-  if (!isJsonObject(object)) throw new AdmissionError('YAML_INVALID', `${name} holds no object`)
+  if (!isJsonObject(object))
+    throw new AdmissionError('YAML_INVALID', `${name} does not contain an object`)
   return object
 }
 

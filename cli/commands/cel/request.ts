@@ -135,7 +135,7 @@ const tagged: Read<CelValue> = (value, path) => {
     return fromTagged(value)
   } catch (thrown) {
     if (!(thrown instanceof TypeError)) throw thrown
-    throw invalid(`${path} is no tagged value such as {"int": "1"}`)
+    throw invalid(`${path} is not a tagged value such as {"int": "1"}`)
   }
 }
 
@@ -168,7 +168,9 @@ const inputOf: Read<Input> = (value, path) => {
   if (!isJsonObject(value)) throw invalid(`${path} must be an object`)
   const unknown = Object.keys(value).find((key) => !INPUT_NAMES.some((name) => name === key))
   if (unknown === undefined) return value
-  throw invalid(`${path} has no ${unknown}, only ${INPUT_NAMES.join(', ')}`)
+  throw invalid(
+    `${path} has an unknown field ${unknown}; expected one of ${INPUT_NAMES.join(', ')}`,
+  )
 }
 
 function listOf<T>(read: Read<T>): Read<T[]> {

@@ -31,17 +31,17 @@ export function migrateCommand(cli: Cli): Command {
     .description('Translate policies of Kyverno, policy-controller and Connaisseur.')
     .argument('<path...>', 'files and folders, or - for standard input')
     .option('--out <folder>', 'where policies/ and tests/ are written', 'migrated')
-    .option('--force', 'replace files that are there')
+    .option('--force', 'overwrite existing files')
     .option('--dry-run', 'write nothing')
-    .option('-n, --namespace <name>', 'for a Kyverno Policy that names none')
+    .option('-n, --namespace <name>', 'namespace for a Kyverno Policy that has none')
     .option(
       '--kyverno-version <version>',
-      'the release that runs the policies, such as 1.18',
+      'Kyverno version that runs the policies, such as 1.18',
       versionParser([1], '1.18'),
     )
     .option(
       '--connaisseur-version <version>',
-      'the release that runs the values, such as 3.3',
+      'Connaisseur version that uses the values, such as 3.3',
       versionParser([2, 3], '3.3'),
     )
     .addOption(noMatch)
@@ -93,7 +93,7 @@ async function refuseChanges(files: readonly NewContent[]): Promise<void> {
   }
   if (changed.length === 0) return
   const more = changed.length > 1 ? ` and ${counted(changed.length - 1, 'other file')}` : ''
-  throw badInput(`will not replace ${changed[0]}${more}: give --force, or another --out`)
+  throw badInput(`refusing to overwrite ${changed[0]}${more}: use --force, or another --out`)
 }
 
 function textOf(
@@ -101,7 +101,7 @@ function textOf(
   notes: readonly MigrationNote[],
   { out, dryRun }: MigrateOptions,
 ): string {
-  const told = (level: NoteLevel) => notes.filter((note) => note.level === level).length
+  const count = (level: NoteLevel) => notes.filter((note) => note.level === level).length
   const made = policies.length === 1 ? '1 policy' : `${policies.length} policies`
   const hasTests = !dryRun && policies.some(({ cases }) => cases > 0)
   const lines = [
@@ -110,7 +110,7 @@ function textOf(
       const facts = [...actions, counted(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
       return `${dryRun ? 'would write' : 'wrote'} ${file} (${facts.join(', ')})`
     }),
-    `${made}: ${told('closed')} closed, ${told('omitted')} omitted, ${counted(told('note'), 'note')}`,
+    `${made}: ${counted(count('closed'), 'part')} failing closed, ${count('omitted')} omitted, ${counted(count('note'), 'note')}`,
     ...(hasTests ? [`Next: countersign test ${path.join(out, 'tests')} --offline`] : []),
   ]
   return `${lines.join('\n')}\n`
@@ -121,12 +121,12 @@ Reads Kyverno's ClusterPolicy and Policy with verifyImages, policy-controller's 
 and the Helm values of Connaisseur 2 and 3. Keys are also taken from Secrets among the input.
 Each policy gets a test whose expected results are those of the original.
 
-What has no counterpart is told with its file and line, here and in the policy's comments:
+Anything that cannot be translated is reported with its file and line, here and in the policy:
   closed   the policy is written, and denies more than the original until you finish it
   omitted  nothing is written for this part, so nothing enforces it
-  note     a difference to know of, or something that the config needs
+  note     a difference in behavior, or a setting that the config needs
 
-Exit codes: 0 everything is migrated, 1 something is closed or omitted, 2 bad input or usage.
+Exit codes: 0 everything is migrated, 1 a part fails closed or is omitted, 2 bad input or usage.
 
 Examples:
   $ countersign migrate kyverno/

@@ -83,7 +83,7 @@ function plansOf(origins: readonly Origin[], options: Omit<MigrationSettings, 's
 /** One good signature meets `required`, even where a policy that denies nothing wants more. */
 function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
   if (!plan.digests.required || !plan.actions.includes('Deny')) return plan
-  const reason = `required would also admit an image that meets only a part of ${lenient.title}: enforce that, or name attestors here`
+  const reason = `required would also admit an image that satisfies only a part of ${lenient.title}: enforce that rule, or add attestors here`
   return { ...plan, checks: [{ demand: unmet(plan.origin, reason), message: 'not verified' }] }
 }
 

@@ -33,7 +33,7 @@ export function someOf(of: readonly Demand[]): Demand {
 
 /** Tells why a demand has no counterpart, and gives the one that no image meets. */
 export function unmet(origin: Origin, reason: string): false {
-  origin.tell('closed', `${reason}; until then no image meets this`)
+  origin.tell('closed', `${reason}; until then no image passes this check`)
   return false
 }
 

@@ -11,6 +11,6 @@ export function versionParser(majors: readonly number[], example: string) {
   return (text: string): SourceVersion => {
     const [, major, minor] = /^v?(\d+)\.(\d+)(\.\d+)?$/.exec(text) ?? []
     if (majors.includes(Number(major))) return { major: Number(major), minor: Number(minor) }
-    throw new InvalidArgumentError(`Give the version of the app, such as ${example}.`)
+    throw new InvalidArgumentError(`Expected the version of the app, such as ${example}.`)
   }
 }

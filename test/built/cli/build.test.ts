@@ -69,19 +69,20 @@ describe('build leaves alone what is in the way', () => {
       names: ['worker/index.mjs', 'worker/package.json'],
       at: 'worker',
       reason:
-        'holds package.json, which no bundle has: name another folder with --out, or remove it',
+        'contains package.json, which is not part of a bundle: choose another folder with --out, or remove it',
     },
     {
       name: 'a folder of folders',
       names: ['lambda/mutate/src/index.mjs'],
       at: 'lambda/mutate',
-      reason: 'holds src, which no bundle has: name another folder with --out, or remove it',
+      reason:
+        'contains src, which is not part of a bundle: choose another folder with --out, or remove it',
     },
     {
       name: 'a file',
       names: ['lambda/validate'],
       at: 'lambda/validate',
-      reason: 'is a file: name another folder with --out, or remove it',
+      reason: 'is a file: choose another folder with --out, or remove it',
     },
   ])('$name is refused before anything is written', async ({ names, at, reason }) => {
     const out = path.join(folder, 'out')

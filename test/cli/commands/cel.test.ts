@@ -277,18 +277,26 @@ int, cost 2, variables 0
       'cannot read $/none.yaml: no such file or folder',
     ],
     ['two documents', ['1', '--object', '$/two.yaml'], '$/two.yaml has 2 documents, not one'],
-    ['a list', ['1', '--object', '$/list.yaml'], '$/list.yaml holds no object'],
+    ['a list', ['1', '--object', '$/list.yaml'], '$/list.yaml does not contain an object'],
     [
       'standard input twice',
       ['1', '--object', '-', '--params', '-'],
-      'standard input can be one input only',
+      'only one input can be read from standard input',
     ],
-    ['nothing on standard input', ['1', '--object', '-'], 'standard input holds no object'],
-    ['a variable without a name', ['1', '--var', '1+1'], '--var wants name=expression, not "1+1"'],
+    [
+      'nothing on standard input',
+      ['1', '--object', '-'],
+      'standard input does not contain an object',
+    ],
+    [
+      'a variable without a name',
+      ['1', '--var', '1+1'],
+      '--var: expected name=expression, got "1+1"',
+    ],
     [
       'a version that is none',
       ['1', '--kubernetes', 'new'],
-      '--kubernetes wants a version such as 1.33',
+      '--kubernetes: expected a version such as 1.33',
     ],
     [
       'a version that cannot be imitated',
@@ -303,22 +311,22 @@ int, cost 2, variables 0
     [
       'a version of another profile',
       ['1', '--profile', 'spec', '--kubernetes', '1.33'],
-      '--kubernetes goes with --profile kubernetes',
+      '--kubernetes requires --profile kubernetes',
     ],
     [
       'inputs of the specification',
       ['1', '--profile', 'spec', '--object', '$/pod.yaml'],
-      '--profile spec knows no inputs and no --var; NDJSON lines can bind variables',
+      '--profile spec does not support inputs or --var; NDJSON lines can bind variables',
     ],
     [
       'inputs without an expression',
       ['--object', '$/pod.yaml'],
-      'inputs, --var and --output go with an expression; NDJSON lines bring their own',
+      'inputs, --var and --output require an expression argument; NDJSON lines have their own',
     ],
     [
       'a format without an expression',
       ['-o', 'json'],
-      'inputs, --var and --output go with an expression; NDJSON lines bring their own',
+      'inputs, --var and --output require an expression argument; NDJSON lines have their own',
     ],
   ])('%s is bad input', async (_, args, says) => {
     const ran = await cel(args)
@@ -550,7 +558,7 @@ describe('NDJSON', () => {
     [
       'a misspelt input',
       { expr: '1', input: { obj: {} } },
-      'input has no obj, only object, oldObject, request, params, namespaceObject',
+      'input has an unknown field obj; expected one of object, oldObject, request, params, namespaceObject',
     ],
     ['variables that are no list', { expr: '1', variables: {} }, 'variables must be a list'],
     [
@@ -566,12 +574,12 @@ describe('NDJSON', () => {
     [
       'a value without a tag',
       { profile: 'spec', expr: '1', bindings: { x: 1 } },
-      'bindings.x is no tagged value such as {"int": "1"}',
+      'bindings.x is not a tagged value such as {"int": "1"}',
     ],
     [
       'a number past its range',
       { profile: 'spec', expr: '1', bindings: { x: { int: '9223372036854775808' } } },
-      'bindings.x is no tagged value such as {"int": "1"}',
+      'bindings.x is not a tagged value such as {"int": "1"}',
     ],
     [
       'a flag that is none',

@@ -153,7 +153,7 @@ describe('parseReview', () => {
       name: 'a uid that is huge',
       value: review({ uid: 'x'.repeat(1025) }),
       path: 'request.uid',
-      message: 'has 1025 characters, at most 1024 may be',
+      message: 'has 1025 characters; the limit is 1024',
     },
     {
       name: 'no kind',

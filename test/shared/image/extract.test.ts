@@ -290,7 +290,7 @@ describe('extractImages', () => {
     expect(() => extractImages(pod({ containers, initContainers: one }))).toThrow(
       expect.objectContaining({
         code: 'IMAGE_LIST_INVALID',
-        message: 'the object has 1001 images, at most 1000 may be',
+        message: 'the object has 1001 images; the limit is 1000',
       }),
     )
   })

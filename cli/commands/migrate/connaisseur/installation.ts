@@ -28,7 +28,7 @@ export function installationOf(
   const isNested = path.at(-1) === 'application'
   const release = isNested || validators.some((each) => each.trustRoots !== undefined) ? 3 : 2
   if (version !== undefined && version.major !== release) {
-    const message = `these are values of release ${release}: give --connaisseur-version the version of the app, not of the chart`
+    const message = `these values are for Connaisseur ${release}: set --connaisseur-version to the version of the app, not of the chart`
     root.at(...path).tell('omitted', message)
   }
   const chart = valueAt(root.object.value, ...(isNested ? path.slice(0, -1) : path))

@@ -77,7 +77,10 @@ export function validatorDemand(
     return unmet(at.at('type'), `${type} is not supported: sign with cosign or Notation`)
   }
   if (validator.auth !== undefined) {
-    at.at('auth').tell('note', 'logins belong in registries.credentials of the config')
+    at.at('auth').tell(
+      'note',
+      'credentials are not migrated: add them to registries.credentials in the config',
+    )
   }
   if (validator.cert !== undefined)
     at.at('cert').tell('note', "the registry's CA is not carried over")
@@ -88,11 +91,12 @@ export function validatorDemand(
   }))
   // Releases differ in which of them they take.
   if (new Set(roots.map(({ root }) => root.name)).size < roots.length) {
-    return unmet(at.at(field), 'two trust roots have one name: rename one')
+    return unmet(at.at(field), 'two trust roots have the same name: rename one')
   }
   const [own, foreign] =
     release === 3 ? (['trustRoot', 'trust_root'] as const) : (['trust_root', 'trustRoot'] as const)
-  if (options[foreign]) return unmet(ruleAt, `release ${release} reads no ${foreign}: write ${own}`)
+  if (options[foreign])
+    return unmet(ruleAt, `Connaisseur ${release} ignores ${foreign}: use ${own}`)
   const wanted = options[own] || 'default'
   const pool = wanted === '*' ? roots : roots.filter(({ root }) => root.name === wanted)
   const needed = type === 'cosign' ? (options.required ?? []) : []
@@ -100,7 +104,7 @@ export function validatorDemand(
   if (pool.length === 0 || missing !== undefined) {
     return unmet(
       ruleAt,
-      `the trust root ${missing ?? wanted} is not among those of this rule: name one that is`,
+      `the trust root ${missing ?? wanted} is not available to this rule: use one that is`,
     )
   }
   if (type === 'notation') return notationDemand(pool, options, ruleAt)

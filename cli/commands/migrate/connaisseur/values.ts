@@ -31,7 +31,7 @@ const valuesShape = object({
   validators: required(listOf(validatorShape)),
   policy: required(
     listOf(connaisseurRuleShape),
-    'give all values, as helm get values --all prints them',
+    'provide all values, as helm get values --all prints them',
   ),
 })
 
@@ -124,12 +124,12 @@ function rulePlan(rule: Rule, values: Values, section: Origin): PolicyPlan | und
     if (!isPinned || !isForAnyDigest(other.pattern)) return true
     return origin.tell(
       'closed',
-      `pinning would make a tag fit ${other.pattern}, so its images must meet this rule too`,
+      `a pinned tag would match ${other.pattern}, so its images must also satisfy this rule`,
     )
   })
   for (const other of near) {
     if (ahead.includes(other) || alwaysBeats(rule, other, reading)) continue
-    const message = `whether this rule or ${other.pattern} is more specific depends on the image: one that fits both must meet both`
+    const message = `whether this rule or ${other.pattern} is more specific depends on the image: an image that matches both must satisfy both`
     origin.tell('closed', message)
   }
   return {
@@ -153,7 +153,7 @@ function beatsAsWhole(winner: Rule, other: Rule): boolean {
 }
 
 function tellUncertain({ pattern }: Rule, at: Origin): undefined {
-  const message = `which images ${pattern} takes from here changed in Connaisseur 3.4: give --connaisseur-version; until then it takes none`
+  const message = `the images for which ${pattern} overrides this rule changed in Connaisseur 3.4: set --connaisseur-version; until then it overrides none`
   return at.tell('closed', message)
 }
 
@@ -190,7 +190,7 @@ function selection(
     if (!isPinning(winner) || widest(winner.pattern, reading).length === 1) continue
     at.tell(
       'closed',
-      `once pinned, an image no longer fits ${winner.pattern} and falls to this rule: end that pattern with *`,
+      `once pinned, an image no longer matches ${winner.pattern}, so this rule applies: end that pattern with *`,
     )
   }
   // Every name has a colon, before its tag or in its digest.

@@ -23,7 +23,7 @@ export function enforcedTerm(
   if (enforced.cel === own.cel) return own
   const difference = 'before 1.19, Kyverno has one action for the whole policy'
   if (version !== undefined) at.tell('note', `${difference}, so this rule denies despite Audit`)
-  else at.tell('closed', `${difference}: give --kyverno-version; until then this rule denies`)
+  else at.tell('closed', `${difference}: set --kyverno-version; until then this rule denies`)
   return enforced
 }
 

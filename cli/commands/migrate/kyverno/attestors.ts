@@ -46,9 +46,10 @@ function entryDemands(entry: KyvernoAttestor, context: EntryContext, at: Origin)
     return [unmet(at, 'an entry needs one of keys, certificates, keyless and attestor: name one')]
   }
   if (entry.attestor !== undefined) {
-    if (attestation) return [unmet(at, 'Kyverno reads no nested set of an attestation: flatten it')]
+    if (attestation)
+      return [unmet(at, 'Kyverno ignores nested attestor sets in an attestation: flatten it')]
     const nested = at.at('attestor').read(attestorSetShape, entry.attestor)
-    if (nested === undefined) return [unmet(at, 'this nested set cannot be read: mend it')]
+    if (nested === undefined) return [unmet(at, 'this nested attestor set is invalid: correct it')]
     return [setDemand(nested, context, at.at('attestor'))]
   }
   if (hasVariables([entry, verification.repository, verification.annotations])) {
@@ -58,12 +59,12 @@ function entryDemands(entry: KyvernoAttestor, context: EntryContext, at: Origin)
   if (planned === false) return [false]
   // For attestations Kyverno does not split `publicKeys`, and reads the first key alone.
   const used = attestation === undefined ? planned : planned.slice(0, 1)
-  if (used.length < planned.length) at.tell('note', 'only the first key counts, as in Kyverno')
+  if (used.length < planned.length) at.tell('note', 'only the first key is used, as in Kyverno')
   return used.map((by) => ({ by, ...(attestation && { attestation }) }))
 }
 
 function notary({ certificates }: KyvernoAttestor, origin: Origin): MigratedAttestor[] | false {
-  if (certificates === undefined) return unmet(origin, 'Notary needs certificates: name them')
+  if (certificates === undefined) return unmet(origin, 'Notary needs certificates: add them')
   const value = [certificates.cert, certificates.certChain].filter(Boolean).join('\n')
   return [{ name: 'notary', origin, fields: { notary: { certs: { value } } } }]
 }
@@ -76,7 +77,10 @@ function cosign(entry: KyvernoAttestor, context: EntryContext, origin: Origin) {
   const annotations = { ...(entry.annotations ?? verification.annotations) }
   const isAnnotated = Object.keys(annotations).length > 0
   if (context.attestation && isAnnotated) {
-    return unmet(origin, 'an attestation has no annotations, in Kyverno either: remove them')
+    return unmet(
+      origin,
+      'annotations are not supported on attestations, here or in Kyverno: remove them',
+    )
   }
   const isBundle = verification.type === 'SigstoreBundle'
   const bundleError = isBundle && whyNoBundle(entry, verification)
@@ -123,14 +127,14 @@ function whyNoBundle(entry: KyvernoAttestor, { roots }: KyvernoVerification): st
     return 'for bundles Kyverno ignores CAs and keys of logs: remove them, or write the attestor by hand'
   }
   if (rekor.ignoreTlog && !ctlog.ignoreSCT) {
-    return 'with ignoreTlog alone, Kyverno wants a timestamp in the bundle: set ignoreSCT to do without'
+    return 'with ignoreTlog alone, Kyverno requires a timestamp in the bundle: also set ignoreSCT to accept bundles without one'
   }
   if (keyless === undefined) return undefined
   const { issuer, issuerRegExp, subject, subjectRegExp } = keyless
   if (subject && subjectRegExp)
-    return 'for bundles an identity has subject or subjectRegExp: keep one'
+    return 'for bundles, subject and subjectRegExp are mutually exclusive: keep one'
   if ((issuer || issuerRegExp) && (subject || subjectRegExp)) return undefined
-  return 'Kyverno accepts no bundle without both an issuer and a subject: name them'
+  return 'Kyverno requires an issuer and a subject for bundles: set both'
 }
 
 function signersOf(entry: KyvernoAttestor, context: EntryContext, at: Origin): object[] | false {
@@ -139,10 +143,16 @@ function signersOf(entry: KyvernoAttestor, context: EntryContext, at: Origin): o
     const { cert, certChain } = certificates
     // Kyverno checks the chain before it reads `ctlog`, and then misses an SCT or the log's key.
     if (cert && certChain) {
-      return unmet(at, 'Kyverno verifies no signature with both cert and certChain: keep one')
+      return unmet(
+        at,
+        'Kyverno rejects every signature when both cert and certChain are set: keep one',
+      )
     }
     if (cert && isOtherHash(entry.signatureAlgorithm)) {
-      return unmet(at, 'a certificate has no signatureAlgorithm: give its public key as keys')
+      return unmet(
+        at,
+        'signatureAlgorithm is not supported with a certificate: put its public key in keys',
+      )
     }
     const certificate = given({
       cert: given({ value: cert }),
@@ -179,9 +189,13 @@ function keylessOf(
   const { issuer, issuerRegExp, subject, subjectRegExp, additionalExtensions = {} } = keyless
   if (roots && !keyless.roots)
     return unmet(at, 'Kyverno ignores the roots beside attestors: move them here')
-  if (issuer && issuerRegExp) return unmet(at, 'an identity has issuer or issuerRegExp: keep one')
+  if (issuer && issuerRegExp)
+    return unmet(at, 'issuer and issuerRegExp are mutually exclusive: keep one')
   if (Object.values(additionalExtensions).some(hasWildcard)) {
-    return unmet(at.at('additionalExtensions'), 'extensions are compared exactly: name the value')
+    return unmet(
+      at.at('additionalExtensions'),
+      'extensions are compared exactly: use a value without wildcards',
+    )
   }
   // The library that verifies bundles knows no wildcards.
   const isBundle = type === 'SigstoreBundle'

@@ -97,7 +97,7 @@ export function predicateCel(
     const cel = hasVariables(condition.value) ? undefined : conditionCel(condition, field, version)
     if (cel !== undefined) return cel
     const message =
-      'this condition has no exact counterpart: write it in CEL; until then it is false'
+      'this condition cannot be translated exactly: write it in CEL; until then it is false'
     condition.origin.tell('closed', message)
     return 'false'
   }

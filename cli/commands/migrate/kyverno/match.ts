@@ -169,7 +169,7 @@ function invalidTerm(selector: SourceSelector, isMatch: boolean, at: Origin) {
   if (isValidSelector(selector)) return undefined
   return standIn(
     at,
-    'Kyverno cannot parse these matchExpressions: give plain keys and values',
+    'Kyverno cannot parse these matchExpressions: use keys and values without wildcards',
     isMatch,
   )
 }
@@ -204,7 +204,11 @@ function userTerms(filter: KyvernoFilter, isMatch: boolean, at: Origin): Request
   const roles = (['roles', 'clusterRoles'] as const)
     .filter((field) => filter[field]?.length)
     .map((field) =>
-      standIn(at.at(field), 'a request does not name roles: list their users or groups', isMatch),
+      standIn(
+        at.at(field),
+        'admission requests do not include roles: list their users or groups',
+        isMatch,
+      ),
     )
   const { subjects = [] } = filter
   if (subjects.length === 0) return roles

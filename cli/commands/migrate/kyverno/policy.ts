@@ -30,10 +30,10 @@ export function kyvernoPlans(root: Origin, settings: MigrationSettings): PolicyP
   const namespace = stringAt(value, 'metadata', 'namespace') ?? settings.namespace
   if (name === undefined) root.at('metadata').tell('omitted', 'Required value: name')
   if (isNamespaced && namespace === undefined) {
-    root.at('metadata').tell('omitted', 'this Policy names no namespace: give --namespace')
+    root.at('metadata').tell('omitted', 'this Policy has no namespace: set --namespace')
   }
   if (spec?.admission === false) {
-    root.at('spec', 'admission').tell('omitted', 'there is no background scan of a cluster')
+    root.at('spec', 'admission').tell('omitted', 'background scans are not supported')
   }
   if (spec === undefined || name === undefined || root.notes.length > 0) return []
   if (spec.applyRules === 'One' && spec.rules.length > 1) {
@@ -71,7 +71,7 @@ function isTranslatable(rule: KyvernoRule, at: Origin): boolean {
   }
   for (const field of ['validate', 'mutate', 'generate'] as const) {
     if (Object.keys(rule[field] ?? {}).length === 0) continue
-    at.at(field).tell('omitted', `a rule has either verifyImages or ${field}`)
+    at.at(field).tell('omitted', `a rule cannot have both verifyImages and ${field}`)
   }
   if (hasVariables([rule.match, rule.exclude])) {
     at.at('match').tell('omitted', 'match and exclude cannot have variables')
@@ -113,7 +113,7 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
       )
     }
     if (context.length > 0)
-      at.at('context').tell('note', 'context is not loaded; what reads it is closed')
+      at.at('context').tell('note', 'context is not loaded, so anything that reads it fails closed')
     const conditions = {
       match,
       exclude,

@@ -29,7 +29,7 @@ export function preconditionTerm(block: unknown, metadata: MetadataPlace, at: Or
     const term = termOf(condition, metadata)
     if (term !== undefined) return term
     const message =
-      'this precondition has no exact counterpart: write it in matchConditions; until then it is taken to hold'
+      'this precondition cannot be translated exactly: write it in matchConditions; until then it is treated as true'
     condition.origin.tell('closed', message)
     return opaque('true')
   }

@@ -26,7 +26,7 @@ export function imagePartOf(
   // Before 1.19, an image that any policy verified meets `required`, as it does here.
   const required = isBare && (settings.kyvernoVersion?.minor ?? 19) < 19
   const reason =
-    'since Kyverno 1.19, required without attestors denies: set it to false, or give an older --kyverno-version'
+    'since Kyverno 1.19, required without attestors denies: set it to false, or set an older --kyverno-version'
   const checks =
     isBare && !required ? [{ demand: unmet(at, reason), message: 'not verified' }] : signed
   // Kyverno skips only the verification, and never `required`.
@@ -36,7 +36,8 @@ export function imagePartOf(
   )
   const credentials = verification.imageRegistryCredentials
   if (credentials !== undefined) {
-    const message = 'logins and registries without TLS must also be in registries of the config'
+    const message =
+      'credentials and registries without TLS must also be listed under registries in the config'
     at.at('imageRegistryCredentials').tell('note', message)
   }
   const isDemanding = checks.length > 0 || required
@@ -66,7 +67,7 @@ function patternsOf(verification: KyvernoVerification, at: Origin) {
     }
     if (mutateDigest !== false && (isForAnyDigest(pattern) || mayEndInDigest(pattern))) {
       const message =
-        'pinning would make a tag fit this: turn mutateDigest off; until then it skips nothing'
+        'a pinned tag would match this pattern: turn mutateDigest off; until then it skips nothing'
       return origin.tell('closed', message)
     }
     if (mutateDigest !== false && /:[^/]*$/.test(pattern) && !pattern.includes('@')) {
@@ -142,7 +143,7 @@ function checksOf(
   const signed = { demand: everyOf(demandOf(signers, at)), message: 'not signed as required' }
   if (type === 'SigstoreBundle' && signers.length > 0) {
     const message =
-      'Kyverno takes any attestation in a bundle for a signature; list such types in the annotation countersign.dev/signature-predicate-types'
+      'Kyverno accepts any attestation in a bundle as a signature; list such types in the annotation countersign.dev/signature-predicate-types'
     at.at('type').tell('note', message)
   }
   const attested = attestations.map((each, index) => {
@@ -153,13 +154,13 @@ function checksOf(
     if (sets.length === 0 || kind === '' || hasVariables(kind)) {
       return {
         message,
-        demand: unmet(origin, 'an attestation needs a type and attestors: name them'),
+        demand: unmet(origin, 'an attestation needs a type and attestors: set both'),
       }
     }
     if (type !== 'Notary' && !/[:/]/.test(kind)) {
       return {
         message,
-        demand: unmet(origin, `Kyverno knows no alias ${kind}: write the type's URI`),
+        demand: unmet(origin, `${kind} is not an alias in Kyverno: use the type's URI`),
       }
     }
     const condition = predicateCel(

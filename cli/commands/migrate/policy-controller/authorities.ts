@@ -84,7 +84,8 @@ export function authorityDemand(
   if (bundleError) return unmet(at, bundleError)
   const own = [keyless?.url, ctlog?.url].find((url) => !isPublicSigstore(url))
   if (own !== undefined) return unmet(at, privateSigstore(own))
-  if (more.length > 0) return unmet(at.at('source'), 'an attestor has one source: keep one')
+  if (more.length > 0)
+    return unmet(at.at('source'), 'only one source is supported: remove the others')
   if (source?.signaturePullSecrets?.length) {
     at.at('source').tell('note', 'these Secrets must be in registries.secrets of the config')
   }
@@ -123,7 +124,7 @@ function whyNoBundle({ key, attestations = [], rfc3161timestamp }: Authority): s
   }
   return (
     rfc3161timestamp &&
-    'policy-controller wants a timestamp in place of a log entry: remove rfc3161timestamp to require the entry'
+    'policy-controller requires a timestamp in place of a log entry: remove rfc3161timestamp to require the entry'
   )
 }
 
@@ -132,7 +133,7 @@ function keySigner(key: NonNullable<Authority['key']>, settings: MigrationSettin
   const text = secretRef === undefined ? kms || data || '' : storedKey(secretRef, settings, at)
   if (text === false) return false
   const [first = '', ...more] = pemBlocks(text)
-  if (more.length > 0) at.tell('note', 'only the first key counts, as in policy-controller')
+  if (more.length > 0) at.tell('note', 'only the first key is used, as in policy-controller')
   return { key: keyOf(first, hashAlgorithm, at) }
 }
 

@@ -49,6 +49,7 @@ export function adviceOnGlob(glob: string): string | undefined {
     return 'start it with the registry, which is index.docker.io for Docker Hub'
   }
   const path = glob.replace(/^[^/]*:[\d*]+(?=[/*])/, '')
-  if (path.replace(/(\*|sha256):[0-9a-f]*(\*|$)/, '').includes(':')) return 'put @* for the tag'
+  if (path.replace(/(\*|sha256):[0-9a-f]*(\*|$)/, '').includes(':'))
+    return 'replace the tag with @*'
   return /(\*[0-9a-f]*|:[0-9a-f]{64})$/.test(glob) ? undefined : 'end it with @*'
 }

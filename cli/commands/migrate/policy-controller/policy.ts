@@ -95,11 +95,11 @@ function planOf(
   if (spec === undefined) return undefined
   const globs = spec.images.map(({ glob }) => fullGlob(glob))
   if (globs.length === 0 || !globs.every((glob) => VALID_GLOB.test(glob))) {
-    return root.at('spec', 'images').tell('omitted', 'policy-controller accepts no such globs')
+    return root.at('spec', 'images').tell('omitted', 'policy-controller rejects these globs')
   }
   const selectors = spec.match?.map(({ selector = {} }) => selector) ?? []
   if (!selectors.every(isValidSelector) || hasWildcard(JSON.stringify(selectors))) {
-    return root.at('spec', 'match').tell('omitted', 'policy-controller accepts no such selector')
+    return root.at('spec', 'match').tell('omitted', 'policy-controller rejects this selector')
   }
   const origin = root.fork()
   const at = origin.at('spec')
@@ -114,7 +114,7 @@ function planOf(
   for (const [index, glob] of globs.entries()) {
     const advice = adviceOnGlob(glob)
     if (advice === undefined) continue
-    const message = `this matches no image, as in policy-controller, which tries it on REGISTRY/REPOSITORY@DIGEST: ${advice}`
+    const message = `this matches no image, as in policy-controller, which matches it against REGISTRY/REPOSITORY@DIGEST: ${advice}`
     at.at('images', index).tell('note', message)
   }
   const match = matchTerm(spec, at)
@@ -133,7 +133,10 @@ function planOf(
     references: [...new Set(globs.map(widened))].map((glob) => ({ glob })),
     ...(filter !== 'true' && { filter }),
     checks: [
-      { demand, message: (reasons.every(Boolean) && reasons[0]) || 'no authority vouches for' },
+      {
+        demand,
+        message: (reasons.every(Boolean) && reasons[0]) || 'not verified by any authority',
+      },
     ],
     examples: isPassed && spec.policy !== undefined ? [] : examples,
   }
@@ -191,7 +194,7 @@ function restPlans(
   const origin = root.fork()
   if (noMatch === undefined) {
     const message =
-      'images that no ClusterImagePolicy of this run matches are denied, as by default; if no-match-policy is set, give --unmatched'
+      'images that no ClusterImagePolicy of this run matches are denied, as by default; if no-match-policy is set, use --unmatched'
     origin.tell('note', message)
   }
   const sometimes = covered.filter(({ match }) => match.cel !== 'true')

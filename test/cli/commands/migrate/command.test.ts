@@ -25,7 +25,7 @@ test('an edited file is replaced only with --force, and --dry-run writes nothing
   await writeFile(file, 'mine')
   expect(await run()).toMatchObject({
     code: 2,
-    err: expect.stringContaining(`will not replace ${file}`),
+    err: expect.stringContaining(`refusing to overwrite ${file}`),
   })
   expect(await readFile(file, 'utf8')).toBe('mine')
   expect((await run('--force')).code).toBe(0)
