@@ -1,8 +1,8 @@
 import { readFile, stat } from 'node:fs/promises'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
-import { withLineFeeds } from '#shared/yaml/line-ends.ts'
 import { lookalikeInName } from '#shared/yaml/lookalikes.ts'
+import { withLineFeeds } from '#shared/yaml/parts.ts'
 import { decodeText } from './encoding.ts'
 import { fileReason } from './file-reason.ts'
 

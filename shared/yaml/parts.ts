@@ -36,3 +36,11 @@ export function endOfMatch(text: string, pattern: RegExp, from: number): number 
   pattern.lastIndex = from
   return pattern.test(text) ? pattern.lastIndex : undefined
 }
+
+/**
+ * Turns old Mac line ends into line feeds, and keeps every offset. The `yaml` package reads on past
+ * a lone carriage return, so a file that starts with a comment would be all comment.
+ */
+export function withLineFeeds(text: string): string {
+  return text.replaceAll(/\r(?!\n)/g, '\n')
+}

@@ -11,12 +11,12 @@ import { knownFileReason } from '#cli/files/file-reason.ts'
 import { makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { kmsFrom } from '#functions/adapters/ports.ts'
+import { hashed } from '#functions/deployment/create.ts'
 import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { policyKeys } from '#shared/policy/types.ts'
+import { policyKey, policyKeys } from '#shared/policy/types.ts'
 import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
-import { onlyClusters } from './clusters.ts'
 import { coldStartMs } from './cold-start.ts'
 import { type BundleReport, bundleFunctions, noWorkerBecause } from './functions.ts'
 
@@ -198,3 +198,24 @@ Examples:
   $ countersign build --budgets --output json
   $ countersign build --pin-keys --out build/edge     # functions need no credentials for these keys
 `
+
+/**
+ * Restricts a deployment to these clusters, dropping the tokens, policies and settings of all
+ * others. Throws `CommandError` listing every unknown name.
+ */
+async function onlyClusters(
+  { config, policies }: Deployment,
+  names: readonly string[],
+  configFile: string,
+): Promise<Deployment> {
+  const known = config.clusters.map(({ name }) => name)
+  const unknown = names.filter((name) => !known.includes(name))
+  if (unknown.length > 0) {
+    const message = `${configFile} has no cluster ${unknown.join(', ')}; it has ${known.join(', ')}`
+    throw new CommandError(message)
+  }
+  const clusters = config.clusters.filter(({ name }) => names.includes(name))
+  const granted = clusters.map((cluster) => policiesOf({ policies }, cluster, nodeHash).granted)
+  const own = policies.filter((policy) => granted.some((keys) => keys.has(policyKey(policy))))
+  return hashed({ ...config, clusters }, own)
+}

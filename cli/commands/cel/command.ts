@@ -1,11 +1,14 @@
 import { Command, Option } from 'commander'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { type Line, linesOf } from '#cli/common/lines.ts'
 import { formatOption, print } from '#cli/common/output.ts'
-import type { Profile } from '#shared/cel/types.ts'
-import type { AdmissionError } from '#shared/errors.ts'
-import type { JsonValue } from '#shared/json.ts'
-import { answerLines } from './batch.ts'
+import { formatIssues } from '#shared/cel/compile/compile.ts'
+import { valueText } from '#shared/cel/library/value-text.ts'
+import type { Issue, Profile } from '#shared/cel/types.ts'
+import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { type JsonValue, parseJson } from '#shared/json.ts'
+import { CEL_MAX_LINE_BYTES } from '#shared/limits/cel.ts'
 import { readObject } from './inputs.ts'
 import {
   type CelRequest,
@@ -13,9 +16,9 @@ import {
   type InputName,
   type PolicyVariable,
   PROFILES,
+  toCelRequest,
 } from './request.ts'
-import { type CelAnswer, CelSession } from './session.ts'
-import { answerText } from './text.ts'
+import { type CelAnswer, type CelRecord, CelSession } from './session.ts'
 
 interface CelOptions {
   object?: string
@@ -189,3 +192,83 @@ Examples:
   $ kubectl get pod web -o yaml | countersign cel 'object.?spec.?hostNetwork' --object - -o json
   $ countersign cel --kubernetes 1.31 < expressions.ndjson
 `
+
+/** Formats a result for `--output text`: the value or the errors, then type and cost. */
+function answerText(io: Io, expression: string, answer: CelAnswer): string {
+  const { record, variables } = answer
+  const lines = variables.flatMap(({ name, source, error, issues }) => [
+    io.colors.bold(`variables.${name}`),
+    describeFailingField(io, source, error, issues),
+  ])
+  lines.push(resultText(io, expression, answer))
+  const facts = [
+    record.type,
+    record.cost === undefined ? undefined : `cost ${record.cost}`,
+    record.varCost === undefined ? undefined : `variables ${record.varCost}`,
+  ].filter((fact) => fact !== undefined)
+  if (facts.length > 0) lines.push(io.colors.dim(facts.join(', ')))
+  return `${lines.join('\n')}\n`
+}
+
+function resultText(io: Io, expression: string, { record, issues, variables }: CelAnswer): string {
+  if (record.value !== undefined) return io.colors.bold(valueText(record.value))
+  // The variable's own errors are already printed above.
+  const named = variables.some(({ error }) => record.error?.endsWith(error))
+  const error = named ? 'a variable it uses cannot be compiled' : (record.error ?? '')
+  return describeFailingField(io, expression, error, issues)
+}
+
+function describeFailingField(
+  io: Io,
+  source: string,
+  error: string,
+  issues: readonly Issue[],
+): string {
+  const { red } = io.colors
+  if (issues.length === 0) return `${red('error:')} ${error}`
+  return formatIssues(source, issues).replaceAll(/^ERROR:/gm, red('ERROR:'))
+}
+
+/** Output is buffered up to this many characters. */
+const BATCH_CHARS = 64 * 1024
+
+/**
+ * Evaluates NDJSON requests from standard input and writes one record per line, in order. A
+ * malformed line yields a record with phase `input` and does not stop the run, but makes the exit
+ * code 2; an expression that merely fails does not.
+ */
+async function answerLines(io: Io, session: CelSession, profile: Profile): Promise<ExitCode> {
+  let bad = 0
+  let count = 0
+  for await (const lines of linesOf(io.input, CEL_MAX_LINE_BYTES)) {
+    let batch = ''
+    for (const line of lines) {
+      if (io.signal.aborted) return 1
+      const record = answer(line, session, profile)
+      count++
+      if (record.phase === 'input') bad++
+      batch += `${JSON.stringify(record)}\n`
+      if (batch.length < BATCH_CHARS) continue
+      io.out(batch)
+      batch = ''
+      await io.drained()
+    }
+    if (batch !== '') io.out(batch)
+    await io.drained()
+  }
+  // An abort also ends the input, possibly with lines left unanswered.
+  if (io.signal.aborted) return 1
+  if (bad === 0) return 0
+  io.err(`countersign cel: ${bad} of ${count} lines could not be used\n`)
+  return 2
+}
+
+function answer(line: Line, session: CelSession, profile: Profile): CelRecord {
+  if ('error' in line) return { phase: 'input', error: line.error }
+  try {
+    return session.run(toCelRequest(parseJson(line.text), profile)).record
+  } catch (thrown) {
+    // One line must not end the run of ten thousand, whatever is wrong with it.
+    return { phase: 'input', error: toAdmissionError(thrown, 'reading a line').message }
+  }
+}

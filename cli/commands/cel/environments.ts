@@ -1,3 +1,6 @@
+import { gunzipSync, gzipSync } from 'node:zlib'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { fromBase64, fromUtf8, toBase64, utf8 } from '#shared/bytes.ts'
 import { ADMISSION_VARIABLES } from '#shared/cel/compile/declare/admission.ts'
 import {
   type FunctionDeclaration,
@@ -7,16 +10,29 @@ import {
 } from '#shared/cel/compile/declare/declaration.ts'
 import { KYVERNO_PORTS, KYVERNO_TYPES } from '#shared/cel/compile/declare/kyverno.ts'
 import { createEnvironment, type Environment } from '#shared/cel/compile/environment.ts'
+import { withDoubles } from '#shared/cel/doubles.ts'
 import { kubernetesLibrary, kyvernoLibrary } from '#shared/cel/library/extended.ts'
-import { kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
-import { KYVERNO } from '#shared/cel/library/kyverno-context.ts'
+import { KYVERNO, kyvernoFunctions } from '#shared/cel/library/kyverno.ts'
 import { kyvernoHostFunctions } from '#shared/cel/library/kyverno-host.ts'
 import { specLibrary } from '#shared/cel/library/spec.ts'
 import type { Library } from '#shared/cel/run/implementation.ts'
-import type { Profile, RegexEngine, TypeName } from '#shared/cel/types.ts'
+import type {
+  Host,
+  HostAnswer,
+  HostCall,
+  Profile,
+  RegexEngine,
+  TypeName,
+} from '#shared/cel/types.ts'
+import { CelError, type CelResult } from '#shared/cel/values.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { extractImages } from '#shared/image/extract.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { CEL_MAX_UNPACKED_BYTES } from '#shared/limits/cel.ts'
 import { PURE_FUNCTIONS } from '#shared/policy/compile/environment.ts'
 import { IMAGE_LIBRARY } from '#shared/policy/image-library.ts'
-import type { SpecFunction, SpecRequest } from './request.ts'
+import { parseYaml } from '#shared/yaml.ts'
+import type { Input, SpecFunction, SpecRequest } from './request.ts'
 
 /** Everything the expressions of a profile may call. */
 export const LIBRARIES: Readonly<Record<Profile, Library>> = {
@@ -81,4 +97,78 @@ function declarationOf({ name, overloads }: SpecFunction): FunctionDeclaration {
       (method ? member : overload)(id, params, result),
     ),
   )
+}
+
+type Answer = (argument: JsonValue | undefined, now: () => number) => JsonValue
+
+/** Kyverno's host functions that can be evaluated locally. */
+const ANSWERS: Readonly<Record<string, Answer>> = {
+  // Go reads YAML into an `any` by way of JSON.
+  'yaml.parse': (text) => withDoubles(parseYaml(String(text))[0] ?? null),
+  'gzip.compress': (text) => toBase64(gzipSync(utf8(String(text)))),
+  'gzip.decompress': (data) => unpacked(String(data)),
+  'time.now': (_, now) => new Date(now()).toISOString(),
+}
+
+/** A synchronous host that does no I/O. */
+export function localHost(now: () => number): Host {
+  return ({ name, args }: HostCall): HostAnswer => {
+    const answer = Object.hasOwn(ANSWERS, name) ? ANSWERS[name] : undefined
+    if (answer === undefined)
+      return { kind: 'error', message: `${name}: not available in countersign cel` }
+    try {
+      return { kind: 'value', value: answer(args[0], now) }
+    } catch (thrown) {
+      // Malformed input becomes a CEL error value, and evaluation continues.
+      return { kind: 'error', message: `${name}: ${reasonOf(thrown)}` }
+    }
+  }
+}
+
+function reasonOf(thrown: unknown): string {
+  return thrown instanceof AdmissionError || thrown instanceof Error
+    ? thrown.message
+    : String(thrown)
+}
+
+function unpacked(data: string): string {
+  const bytes = fromBase64(data)
+  if (bytes === undefined) throw new TypeError('not base64')
+  return fromUtf8(gunzipSync(bytes, { maxOutputLength: CEL_MAX_UNPACKED_BYTES }))
+}
+
+/** The CEL variable `images`: the Pod template's images, from `object` or else `oldObject`. */
+export function imagesIn({ object, oldObject }: Input): CelResult {
+  try {
+    const { map } = extractImages(requestAbout(objectOf(object), objectOf(oldObject)))
+    return Object.fromEntries(Object.entries(map).map(([name, images]) => [name, [...images]]))
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return new CelError(thrown.message)
+    throw thrown
+  }
+}
+
+function objectOf(value: JsonValue | undefined): JsonObject | null {
+  return isJsonObject(value) ? value : null
+}
+
+/** A minimal AdmissionRequest for image extraction, with the kind taken from the object. */
+function requestAbout(object: JsonObject | null, oldObject: JsonObject | null): AdmissionRequest {
+  const either = object ?? oldObject ?? {}
+  const [version = '', group = ''] = textOf(either, 'apiVersion').split('/').reverse()
+  return {
+    uid: '',
+    kind: { group, version, kind: textOf(either, 'kind') },
+    resource: { group, version, resource: '' },
+    operation: object === null ? 'DELETE' : 'CREATE',
+    userInfo: {},
+    object,
+    oldObject,
+    options: null,
+  }
+}
+
+function textOf(object: JsonObject, key: string): string {
+  const value = getOwn(object, key)
+  return typeof value === 'string' ? value : ''
 }

@@ -2,7 +2,7 @@ import { Cache } from '#shared/cache.ts'
 import { compile, compileUnchecked, formatIssues } from '#shared/cel/compile/compile.ts'
 import { compose } from '#shared/cel/compile/composition.ts'
 import type { Environment } from '#shared/cel/compile/environment.ts'
-import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
+import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
 import { releasePlan } from '#shared/cel/release/plan.ts'
@@ -21,13 +21,13 @@ import type {
 import { AdmissionError } from '#shared/errors.ts'
 import { CEL_KEPT_CHARS, CEL_KEPT_PROGRAMS } from '#shared/limits/cel.ts'
 import {
+  imagesIn,
   kubernetesEnvironment,
   kyvernoEnvironment,
   LIBRARIES,
+  localHost,
   specEnvironment,
 } from './environments.ts'
-import { localHost } from './host.ts'
-import { imagesIn } from './images.ts'
 import {
   type CelRequest,
   INPUT_NAMES,

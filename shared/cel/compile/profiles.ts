@@ -1,26 +1,37 @@
 import type { Profile } from '../types.ts'
 import { ADMISSION_TYPES, KYVERNO_ADMISSION_TYPES, type ObjectTypes } from './declare/admission.ts'
+import type { FunctionDeclaration } from './declare/declaration.ts'
+import {
+  COMPREHENSION_FUNCTIONS,
+  ENCODER_FUNCTIONS,
+  KUBERNETES_REGEX_FUNCTIONS,
+  kubernetesListFunctions,
+  LIST_EXTENSION_FUNCTIONS,
+  MATH_FUNCTIONS,
+  OPTIONAL_FUNCTIONS,
+  REGEX_EXTENSION_FUNCTIONS,
+  SET_FUNCTIONS,
+  stringFunctions,
+} from './declare/extensions.ts'
 import {
   AUTHORIZER_FUNCTIONS,
   AUTHORIZER_SELECTOR_FUNCTIONS,
   AUTHORIZER_TYPES,
-} from './declare/authorizer.ts'
-import { CIDR_FUNCTIONS, CIDR_MASK_FUNCTIONS, CIDR_TYPE } from './declare/cidr.ts'
-import { COMPREHENSION_FUNCTIONS } from './declare/comprehensions.ts'
-import type { FunctionDeclaration } from './declare/declaration.ts'
-import { ENCODER_FUNCTIONS } from './declare/encoders.ts'
-import { IP_FUNCTIONS, IP_TYPE } from './declare/ip.ts'
-import { kubernetesListFunctions, LIST_EXTENSION_FUNCTIONS } from './declare/lists.ts'
-import { MATH_FUNCTIONS } from './declare/math.ts'
-import { FORMAT_TYPE, NAMED_FORMAT_FUNCTIONS } from './declare/named-formats.ts'
-import { OPTIONAL_FUNCTIONS } from './declare/optionals.ts'
-import { QUANTITY_FUNCTIONS, QUANTITY_TYPE } from './declare/quantity.ts'
-import { KUBERNETES_REGEX_FUNCTIONS, REGEX_EXTENSION_FUNCTIONS } from './declare/regexes.ts'
-import { SEMVER_FUNCTIONS, SEMVER_TYPE } from './declare/semver.ts'
-import { SET_FUNCTIONS } from './declare/sets.ts'
+  CIDR_FUNCTIONS,
+  CIDR_MASK_FUNCTIONS,
+  CIDR_TYPE,
+  FORMAT_TYPE,
+  IP_FUNCTIONS,
+  IP_TYPE,
+  NAMED_FORMAT_FUNCTIONS,
+  QUANTITY_FUNCTIONS,
+  QUANTITY_TYPE,
+  SEMVER_FUNCTIONS,
+  SEMVER_TYPE,
+  URL_FUNCTIONS,
+  URL_TYPE,
+} from './declare/kubernetes.ts'
 import { standardFunctions } from './declare/standard.ts'
-import { stringFunctions } from './declare/strings.ts'
-import { URL_FUNCTIONS, URL_TYPE } from './declare/url.ts'
 import {
   BIND_MACROS,
   MATH_MACROS,

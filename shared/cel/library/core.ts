@@ -3,9 +3,8 @@ import { type AnyMap, insertEntry, insertMap } from '../run/insert.ts'
 import type { Regex } from '../types.ts'
 import { CelMap, type CelResult, type CelValue, mapEntries } from '../values.ts'
 import { conversions } from './conversions.ts'
-import { kubernetesLists, listExtension } from './lists.ts'
+import { kubernetesLists, listExtension, sets } from './lists.ts'
 import { optionals } from './optionals.ts'
-import { sets } from './sets.ts'
 import { strings } from './strings.ts'
 
 const matching = regexOverload(

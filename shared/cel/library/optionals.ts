@@ -1,6 +1,19 @@
+import { JsonDouble } from '../../json.ts'
+import { TIMESTAMP_MIN } from '../run/arithmetic.ts'
 import { any, type Library, list, optional, overload } from '../run/implementation.ts'
-import { isZero } from '../run/zero.ts'
-import { CelError, type CelValue, NONE, Optional } from '../values.ts'
+import {
+  CelError,
+  type CelValue,
+  Duration,
+  isList,
+  isMap,
+  Message,
+  mapSize,
+  NONE,
+  Optional,
+  Timestamp,
+  Uint,
+} from '../values.ts'
 
 const none = () => NONE
 const of = (value: CelValue) => new Optional(value)
@@ -43,4 +56,20 @@ export const optionals: Library = {
 /** The value of a present optional, which may itself be null, or the error of an absent one. */
 function absent(value: Optional) {
   return value.value === undefined ? new CelError('optional.none() dereference') : value.value
+}
+
+/**
+ * True for a type's zero value: false, 0, "", empty, null and, as in Go, the timestamp at the start
+ * of year 1. Never true for an optional.
+ */
+function isZero(value: CelValue): boolean {
+  if (value === null || value === false || value === '') return true
+  if (typeof value === 'number' || typeof value === 'bigint') return Number(value) === 0
+  if (value instanceof JsonDouble) return value.value === 0
+  if (value instanceof Uint) return value.value === 0n
+  if (isList(value) || value instanceof Uint8Array) return value.length === 0
+  if (value instanceof Duration) return value.ns === 0n
+  if (value instanceof Timestamp) return value.ns === TIMESTAMP_MIN
+  if (value instanceof Message) return value.fields.size === 0
+  return typeof value === 'object' && isMap(value) && mapSize(value) === 0
 }

@@ -4,7 +4,6 @@ import { Dfa } from './dfa.ts'
 import { parse } from './parse.ts'
 import { PikeVm, type Slots } from './pike-vm.ts'
 import { compileProgram, type RegexProgram } from './program.ts'
-import { parseReplacement } from './replacement.ts'
 import { refuse, runeAt, TOO_LARGE, unitsOf } from './syntax.ts'
 
 /** The number of `test` calls on short inputs before a DFA is built. */
@@ -98,6 +97,27 @@ function submatches(text: string, slots: Slots): (string | undefined)[] {
   for (let slot = 0; slot < slots.length; slot += 2) {
     const from = slots[slot] ?? -1
     out.push(from < 0 ? undefined : text.slice(from, slots[slot + 1]))
+  }
+  return out
+}
+
+/**
+ * Splits a replacement into strings and group numbers (`\0` to `\9`). Throws if it is malformed.
+ */
+function parseReplacement(replacement: string, groups: number): (string | number)[] {
+  const out: (string | number)[] = []
+  for (const part of replacement.split(/(\\[\s\S]?)/)) {
+    if (!part.startsWith('\\')) out.push(part)
+    else if (part === '\\\\') out.push('\\')
+    else if (!/\d/.test(part)) {
+      throw new Error(
+        `invalid replacement string: '${replacement}' \\ must be followed by a digit or \\`,
+      )
+    } else if (Number(part.slice(1)) > groups) {
+      throw new Error(
+        `replacement string references group ${part.slice(1)} but regex has only ${groups} group(s)`,
+      )
+    } else out.push(Number(part.slice(1)))
   }
   return out
 }

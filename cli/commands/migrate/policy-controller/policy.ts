@@ -1,3 +1,4 @@
+import { parseReference } from '#shared/image/reference.ts'
 import { migratableKind } from '#shared/policy/document/foreign.ts'
 import {
   anything,
@@ -9,7 +10,7 @@ import {
   required,
   text,
 } from '#shared/policy/document/shape.ts'
-import { and, not, or } from '../expression.ts'
+import { and, indented, not, or, quoted } from '../expression.ts'
 import { type Origin, stringAt, valueAt } from '../notes.ts'
 import { type MigrationSettings, type PolicyPlan, someOf, unmet } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
@@ -23,10 +24,9 @@ import {
   selectorShape,
   selectorTerm,
 } from '../terms.ts'
-import { hasWildcard } from '../wildcards.ts'
+import { escapeRegex, fitsCel, hasWildcard } from '../wildcards.ts'
 import { WORKLOADS } from '../workloads.ts'
 import { authorityDemand, authorityShape, NO_CUE } from './authorities.ts'
-import { adviceOnGlob, fullGlob, globsCel, matchesGlobs, VALID_GLOB, widened } from './globs.ts'
 
 const specShape = object({
   images: required(listOf(object({ glob: required(nonBlank) }))),
@@ -222,4 +222,56 @@ function restPlans(
     examples,
   }
   return noMatch === 'warn' ? [digests, unmatched] : [unmatched]
+}
+
+/** The characters that policy-controller allows in a glob. */
+const VALID_GLOB = /^[\w\-:/*.@]+$/
+
+/** Two short globs stand for Docker Hub. */
+function fullGlob(glob: string): string {
+  if (glob === '*') return 'index.docker.io/library/*'
+  return glob === '*/*' ? 'index.docker.io/*/*' : glob
+}
+
+/** `**` is any text, and `*` any without a slash. */
+function regexOf(glob: string): string {
+  const parts = glob.split(/(\*+)/)
+  const wild = (stars: string) => (stars === '*' ? '[^/]*' : '.*')
+  return `^${parts.map((part, index) => (index % 2 === 1 ? wild(part) : escapeRegex(part))).join('')}$`
+}
+
+/** A glob of `matchImageReferences` for at least these images, also before they are pinned. */
+function widened(glob: string): string {
+  return glob.replace(/(:[^/]*|@.*)$/, '*').replaceAll(/\*+/g, '*')
+}
+
+/** Globs are tried on the full name of the pinned image alone, and that has no tag. */
+function matchesGlobs(globs: readonly string[], image: string): boolean {
+  const { registry, repository, digest } = parseReference(image)
+  return globs.some((glob) => new RegExp(regexOf(glob)).test(`${registry}/${repository}@${digest}`))
+}
+
+const NAME = "image(ref).registry() + '/' + image(ref).repository() + '@' + image(ref).digest()"
+
+/** `matchesGlobs` in CEL, for a pinned `ref`. */
+function globsCel(globs: readonly string[]): string {
+  const test = or(
+    globs.map((glob) =>
+      /^[^*]*(\*\*)?$/.test(glob)
+        ? fitsCel('name', [glob])
+        : `name.matches(${quoted(regexOf(glob))})`,
+    ),
+  )
+  return test === 'true' || test === 'false' ? test : `[${NAME}].exists(name,\n${indented(test)})`
+}
+
+/** What to write in place of a glob that plainly fits no such name. */
+function adviceOnGlob(glob: string): string | undefined {
+  if (/^(docker\.io\/|(?!localhost\/)[^*.:/]+\/)/.test(glob) || !/\/|\*\*/.test(glob)) {
+    return 'start it with the registry, which is index.docker.io for Docker Hub'
+  }
+  const path = glob.replace(/^[^/]*:[\d*]+(?=[/*])/, '')
+  if (path.replace(/(\*|sha256):[0-9a-f]*(\*|$)/, '').includes(':'))
+    return 'replace the tag with @*'
+  return /(\*[0-9a-f]*|:[0-9a-f]{64})$/.test(glob) ? undefined : 'end it with @*'
 }
