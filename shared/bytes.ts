@@ -1,7 +1,7 @@
 import { AdmissionError } from './errors.ts'
 import { MAX_HASHED_IN_PLACE_BYTES } from './limits/registry.ts'
 
-/** Bytes whose buffer is an ArrayBuffer, as WebCrypto wants them. */
+/** Bytes whose buffer is an ArrayBuffer, as WebCrypto requires. */
 export type Bytes = Uint8Array<ArrayBuffer>
 
 const encoder = new TextEncoder()
@@ -12,7 +12,7 @@ export function utf8(text: string): Bytes {
   return encoder.encode(text) as Bytes
 }
 
-/** The text of UTF-8 bytes; throws `TypeError` on an invalid sequence (a BOM is kept as a character). */
+/** Decodes UTF-8, keeping a BOM. Throws `TypeError` on an invalid sequence. */
 export function fromUtf8(bytes: Uint8Array): string {
   return strictDecoder.decode(bytes)
 }
@@ -65,8 +65,9 @@ export function toBase64(bytes: Uint8Array): string {
 }
 
 /**
- * The bytes of strict standard base64, or undefined. Strict: padding required, no white space, no other alphabet,
- * and the unused bits of the last character are zero, so that one byte string has one spelling.
+ * The bytes of strict standard base64, or undefined. Strict: padding required, no white space, no
+ * other alphabet, and the unused bits of the last character are zero, so that one byte string has
+ * one spelling.
  */
 export function fromBase64(text: string): Bytes | undefined {
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
@@ -138,7 +139,7 @@ export function isDigest(text: string): boolean {
   return text.length === 71 && /^sha256:[0-9a-f]+$/.test(text)
 }
 
-/** The 32 bytes of a `sha256:<64 lower-case hex>` digest, or undefined when it is not exactly that. */
+/** Returns the 32 bytes of a `sha256:<64 lower-case hex>` digest, or else undefined. */
 export function digestBytes(digest: string): Bytes | undefined {
   return isDigest(digest) ? fromHex(digest.slice(7)) : undefined
 }

@@ -1,8 +1,8 @@
 import { MAX_CACHE_ENTRIES } from './limits/cache.ts'
 
 /**
- * Settled values with an expiry, at most `maxEntries` of them: the one unused for longest goes first.
- * It holds values only, never promises, so one request can never wait on another's call.
+ * Settled values with an expiry, at most `maxEntries` of them: the one unused for longest goes
+ * first. It holds values only, never promises, so one request can never wait on another's call.
  */
 export class Cache<T> {
   readonly #entries = new Map<string, { value: T; expiresAt: number }>()

@@ -31,7 +31,7 @@ export type ErrorCode =
   | 'REGISTRY_DIGEST_MISMATCH'
   | 'REGISTRY_TOO_LARGE'
   | 'REGISTRY_BUDGET_SPENT'
-  // clusters and what policies ask themselves
+  // clusters, and requests that policies make
   | 'CLUSTER_REFUSED'
   | 'CLUSTER_UNAVAILABLE'
   | 'CLUSTER_RESPONSE_INVALID'
@@ -68,15 +68,15 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 /** One thing wrong with an input: where it is and what is wrong with it. */
 export interface Diagnostic {
-  /** A JSON path such as `request.kind.group`, or a file location such as `policies/a.yaml:12:5`. */
+  /** A JSON path such as `request.kind`, or a location such as `policies/a.yaml:12:5`. */
   path: string
   message: string
 }
 
 /**
- * An error with a code from one closed union. A verdict is never an AdmissionError: "we know: no" is a value,
- * "we could not tell" carries one of these. Only `policy/decide.ts` turns either into allow or deny.
- * Messages hold no token, no credential, no object body and no URL query.
+ * An error with a code from one closed union. A verdict is never an AdmissionError: "we know: no"
+ * is a value, "we could not tell" carries one of these. Only `policy/decide.ts` turns either into
+ * allow or deny. Messages hold no token, no credential, no object body and no URL query.
  */
 export class AdmissionError extends Error {
   override readonly name = 'AdmissionError'
@@ -94,13 +94,13 @@ export class AdmissionError extends Error {
     this.errors = options.errors ?? []
   }
 
-  /** True when the same call may succeed a moment later (throttling, 5xx, no answer). */
+  /** True when the same call may succeed a moment later (throttling, 5xx, timeout). */
   get transient(): boolean {
     return TRANSIENT.has(this.code)
   }
 }
 
-/** The given AdmissionError, or any other thrown value wrapped as `INTERNAL` with the original as cause. */
+/** Returns an AdmissionError as it is, and wraps anything else as `INTERNAL`. */
 export function toAdmissionError(thrown: unknown, doing: string): AdmissionError {
   if (thrown instanceof AdmissionError) return thrown
   const text = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown)

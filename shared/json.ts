@@ -3,10 +3,10 @@ import { AdmissionError } from './errors.ts'
 import { MAX_JSON_DEPTH } from './limits/inputs.ts'
 
 /**
- * A JSON value as the engine holds it. Ordinary numbers are JavaScript numbers; an integer beyond 2^53 is a bigint and a
- * number written with a fraction or exponent whose value is integral (`1.0`, `1e3`) is a JsonDouble, so that both
- * survive and CEL can tell `int` from `double`. An integer that does not fit 64 bits is a JsonDouble too, because the
- * API server decodes it to a float.
+ * A JSON value as the engine holds it. Ordinary numbers are JavaScript numbers; an integer beyond
+ * 2^53 is a bigint and a number written with a fraction or exponent whose value is integral (`1.0`,
+ * `1e3`) is a JsonDouble, so that both survive and CEL can tell `int` from `double`. An integer
+ * that does not fit 64 bits is a JsonDouble too, because the API server decodes it to a float.
  */
 export type JsonValue =
   | null
@@ -43,13 +43,13 @@ export function isJsonObject(value: JsonValue | undefined): value is { [key: str
   )
 }
 
-/** The own value of a key, or undefined: `__proto__` and inherited names are never found by accident. */
+/** Reads an own property, so that `__proto__` and inherited names are never found. */
 export function getOwn(object: { [key: string]: JsonValue }, key: string): JsonValue | undefined {
   const value = object[key]
   return value !== undefined && Object.hasOwn(object, key) ? value : undefined
 }
 
-/** Sets an own, ordinary member whatever its name; a plain assignment to `__proto__` would set the prototype. */
+/** Sets an own property. A plain assignment to `__proto__` would set the prototype. */
 export function setOwn(object: { [key: string]: JsonValue }, key: string, value: JsonValue): void {
   const first = key.charCodeAt(0)
   if (first >= ZERO && first <= NINE) makeSparse(object)
@@ -69,7 +69,7 @@ const SPARSE_INDEX = 2 ** 30
 
 /**
  * Makes V8 keep the object's numeric keys in a table. It would give `{"999":0}` an array of 12 KB,
- * so that a small answer of a registry or a cluster could use up the heap.
+ * so that a small response from a registry or a cluster could use up the heap.
  */
 function makeSparse(object: { [key: string]: JsonValue }): void {
   if (Object.hasOwn(object, SPARSE_INDEX)) return
@@ -77,7 +77,7 @@ function makeSparse(object: { [key: string]: JsonValue }): void {
   delete object[SPARSE_INDEX]
 }
 
-/** Deep equality of JSON values; the order of members does not count, `1` and `1.0` differ. */
+/** Deep equality of JSON values; member order is ignored, and `1` and `1.0` differ. */
 export function isJsonEqual(a: JsonValue, b: JsonValue): boolean {
   if (a === b) return true
   if (Array.isArray(a) && Array.isArray(b)) {
@@ -107,13 +107,13 @@ export interface ParseOptions {
   maxDepth?: number
   /** Most values in it, those inside others included; as many as there are by default. */
   maxValues?: number
-  /** Lets the last of two equal keys count, as Go's decoder does. */
+  /** Keeps the last of two equal keys, as Go's decoder does. */
   allowsDuplicates?: boolean
 }
 
 /**
- * The value of strictly decoded UTF-8 JSON bytes. Throws `JSON_INVALID` as `parseJson` does, and for a byte order mark or
- * bytes that are not UTF-8.
+ * The value of strictly decoded UTF-8 JSON bytes. Throws `JSON_INVALID` as `parseJson` does, and
+ * for a byte order mark or bytes that are not UTF-8.
  */
 export function decodeJson(bytes: Uint8Array, options: ParseOptions = {}): JsonValue {
   if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) {
@@ -129,9 +129,10 @@ export function decodeJson(bytes: Uint8Array, options: ParseOptions = {}): JsonV
 }
 
 /**
- * The value of a JSON text (RFC 8259). Throws `JSON_INVALID` with the position for anything else, and for a key that
- * occurs twice in one object (readers disagree about which one counts), nesting beyond `maxDepth`, more than `maxValues`, and a
- * number that is not finite. Ordinary texts are parsed by the platform; a linear scan finds those that need the exact parser.
+ * The value of a JSON text (RFC 8259). Throws `JSON_INVALID` with the position for anything else,
+ * and for a key that occurs twice in one object (readers disagree about which one wins), nesting
+ * beyond `maxDepth`, more than `maxValues`, and a number that is not finite. Ordinary texts are
+ * parsed by the platform; a linear scan finds those that need the exact parser.
  */
 export function parseJson(text: string, options: ParseOptions = {}): JsonValue {
   const bounds: Bounds = {
@@ -143,10 +144,10 @@ export function parseJson(text: string, options: ParseOptions = {}): JsonValue {
   if (members === undefined) return new Parser(text, bounds).document()
   let value: JsonValue
   try {
-    // Without a reviver JSON.parse gives exactly the members of JsonValue that are not bigint or JsonDouble.
+    // JSON.parse returns a JsonValue, one without bigint or JsonDouble.
     value = JSON.parse(text) as JsonValue
   } catch (cause) {
-    // The platform's message quotes the body and its position differs per engine: let our own parser say where.
+    // The native message quotes the body and varies by engine, so our parser reports it.
     new Parser(text, bounds).document()
     throw new AdmissionError('JSON_INVALID', 'JSON is not valid', { cause })
   }
@@ -162,8 +163,9 @@ const ZERO = 0x30
 const NINE = 0x39
 
 /**
- * How many object members a text has if it is valid JSON, or undefined when the platform's parser would lose something:
- * a long integer, `1.0`; or when it is past a bound, which the exact parser then says. Fewer members after parsing than colons here means a duplicate key.
+ * How many object members a text has if it is valid JSON, or undefined when the platform's parser
+ * would lose something: a long integer, `1.0`; or when it is past a bound, which the exact parser
+ * then says. Fewer members after parsing than colons here means a duplicate key.
  */
 function scan(text: string, { maxDepth, maxValues }: Bounds): number | undefined {
   let depth = 0
@@ -400,7 +402,7 @@ function show(text: string): string {
   return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text)
 }
 
-/** Compact JSON text in member order; `parseJson` gives back the same value, bigint and JsonDouble included. */
+/** Writes compact JSON that `parseJson` reads back exactly, bigint and JsonDouble included. */
 export function stringifyJson(value: JsonValue): string {
   return isOrdinary(value) ? JSON.stringify(value) : write(value, Object.keys, JSON.stringify)
 }
@@ -418,7 +420,7 @@ export function canonicalJson(value: JsonValue): string {
   return write(value, sortedKeys, JSON.stringify)
 }
 
-/** JSON text as Go's encoder writes a map: keys sorted, and `<`, `>`, `&`, U+2028, U+2029 escaped. */
+/** Writes JSON as Go does for a map: keys sorted, and `<>&`, U+2028 and U+2029 escaped. */
 export function goJson(value: JsonValue): string {
   return write(value, sortedKeys, goJsonString)
 }

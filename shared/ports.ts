@@ -19,7 +19,7 @@ export interface FetchInit {
   signal?: AbortSignal
 }
 
-/** An answer whose body has yet to be read or discarded: see `registry/body.ts`. */
+/** A response whose body has yet to be read or discarded: see `registry/body.ts`. */
 export interface FetchResponse {
   readonly status: number
   readonly headers: FetchHeaders
@@ -40,12 +40,13 @@ export interface ChunkReader {
   cancel(): Promise<void>
 }
 
-/** A fetch that trusts the authorities of a PEM bundle and no others. Not every platform has one: Workers trust public ones only. */
+/** Makes a fetch that trusts only the CAs of a PEM bundle. Workers do not support this. */
 export type TrustingFetch = (ca: string) => Promise<FetchPort>
 
 /**
- * SHA-256 and HMAC-SHA-256 (RFC 2104) of short messages, at once: every review hashes a token and a seal, and WebCrypto hands each
- * call to another thread, which takes longer than hashing a kilobyte does. Manifests and blobs use `sha256` of `bytes.ts`.
+ * SHA-256 and HMAC-SHA-256 (RFC 2104) of short messages, at once: every review hashes a token and a
+ * seal, and WebCrypto hands each call to another thread, which takes longer than hashing a kilobyte
+ * does. Manifests and blobs use `sha256` of `bytes.ts`.
  */
 export interface HashPort {
   /** True if it is as fast as WebCrypto for each byte, and so worth using for those too. */
@@ -54,18 +55,18 @@ export interface HashPort {
   hmacSha256(key: Uint8Array, message: Uint8Array): Bytes
 }
 
-/** One structured record for one line of the log. Holds no token, credential, signature or object body. */
+/** One log line. It never holds a token, credential, signature or object body. */
 export type LogPort = (record: Readonly<Record<string, unknown>>) => void
 
-/** How to log in to a registry. `token` goes out as a Bearer token as it is; `identity` is an OAuth2 refresh token. */
+/** Registry credentials. `token` is a Bearer token; `identity` is an OAuth2 refresh token. */
 export type RegistryCredential =
   | { kind: 'basic'; username: string; password: string }
   | { kind: 'token'; token: string }
   | { kind: 'identity'; token: string }
 
 /**
- * The credential for exactly this registry host (`host[:port]`, lower case) and repository, or undefined for
- * anonymous access. Must compare hosts exactly, never by substring.
+ * The credential for exactly this registry host (`host[:port]`, lower case) and repository, or
+ * undefined for anonymous access. Must compare hosts exactly, never by substring.
  */
 export type CredentialsPort = (
   host: string,
@@ -73,7 +74,7 @@ export type CredentialsPort = (
   signal: AbortSignal,
 ) => Promise<RegistryCredential | undefined>
 
-/** A KMS key in one region: what an `awskms://` reference says after config has filled in the region. */
+/** A KMS key: an `awskms://` reference, with the region filled in from the config. */
 export interface KmsKey {
   /** Key id, key ARN, alias name (`alias/…`) or alias ARN. */
   keyId: string
@@ -82,7 +83,7 @@ export interface KmsKey {
   endpoint?: string
 }
 
-/** The answer of `GetPublicKey`. */
+/** The response of `GetPublicKey`. */
 export interface KmsPublicKey {
   /** SubjectPublicKeyInfo, DER. */
   spki: Bytes
@@ -95,7 +96,7 @@ export interface KmsPublicKey {
   keyArn?: string
 }
 
-/** A signature to be verified by KMS: of a digest, or of a short message where the algorithm takes nothing else. */
+/** A signature for KMS to verify: of a digest, or of a message if the algorithm needs that. */
 export type KmsVerification = {
   signature: Bytes
   /** `ECDSA_SHA_256`, `RSASSA_PSS_SHA_512`, `ED25519_SHA_512`, … */
@@ -103,18 +104,19 @@ export type KmsVerification = {
 } & ({ digest: Bytes } | { message: Bytes })
 
 /**
- * A key management service. Every method throws AdmissionError only: `KMS_REFUSED` (final: not found, disabled, pending deletion,
- * access denied, wrong usage) or `KMS_UNAVAILABLE` (transient: throttled, 5xx, no answer).
+ * A key management service. Every method throws AdmissionError only: `KMS_REFUSED` (final: not
+ * found, disabled, pending deletion, access denied, wrong usage) or `KMS_UNAVAILABLE` (transient:
+ * throttled, 5xx, timeout).
  */
 export interface KmsPort {
   getPublicKey(key: KmsKey, signal: AbortSignal): Promise<KmsPublicKey>
-  /** True when the signature is right, false when KMS says it is not (`KMSInvalidSignatureException`). */
+  /** True if the signature is valid, false on `KMSInvalidSignatureException`. */
   verify(key: KmsKey, call: KmsVerification, signal: AbortSignal): Promise<boolean>
   /** HMAC-SHA-256 (`HMAC_SHA_256`) of the message under an HMAC key. */
   generateMac(key: KmsKey, message: Bytes, signal: AbortSignal): Promise<Bytes>
 }
 
-/** A key of a Vault transit engine: the name is from a `hashivault://` reference, everything else is the operator's. */
+/** A Vault transit key. The name comes from `hashivault://`, the rest from the config. */
 export interface VaultKey {
   name: string
   /** `https://host[:port]`. */
@@ -129,17 +131,17 @@ export interface VaultPublicKey {
   /** `ecdsa-p256`, `ed25519`, `rsa-2048`, … */
   type: string
   version: number
-  /** As Vault spells it: PEM, or for Ed25519 the base64 of its 32 bytes. Empty when Vault shows none. */
+  /** PEM, or for Ed25519 the base64 of its 32 bytes. Empty if Vault returns none. */
   publicKey: string
 }
 
-/** A signature to be verified by Vault: of a digest, or of the message itself under a key that hashes on its own. */
+/** A signature for Vault to verify: of a digest, or of the message if the key hashes itself. */
 export interface VaultVerification {
   input: Bytes
   /** What made the digest; undefined: the input is the message. */
   hash?: 'sha2-256' | 'sha2-384' | 'sha2-512'
   signature: Bytes
-  /** The version of the key that is asked. */
+  /** The key version to verify with. */
   version: number
 }
 

@@ -1,6 +1,6 @@
 import { AdmissionError } from './errors.ts'
 
-/** The reason of a review's signal once it is answered: its calls end for lack of need, not time. */
+/** The abort reason of a finished review: its calls are no longer needed, not timed out. */
 export const ANSWERED = 'the review is answered'
 
 /**

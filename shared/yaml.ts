@@ -4,13 +4,14 @@ import { type JsonValue, parseJson } from './json.ts'
 import { MAX_LISTED_ERRORS } from './limits/review.ts'
 import { parseNodes, readNodes } from './yaml/reader.ts'
 
-/** Values in one YAML document that is no policy, aliases expanded: an object of the largest size etcd takes has far fewer. */
+/** Values in one YAML document other than a policy, aliases expanded. Objects have far fewer. */
 const MAX_YAML_VALUES = 1_000_000
 
 /**
- * The documents of a YAML text as the API server gets them from kubectl: YAML 1.1 with Go's rules for plain scalars (`yes` is
- * true, `017` is 15, `1e3` is an int), keys as text, merge keys applied, then JSON. Empty documents are left out.
- * Throws `YAML_INVALID` with `line:column` of every error; a key that occurs twice is one.
+ * The documents of a YAML text as the API server gets them from kubectl: YAML 1.1 with Go's rules
+ * for plain scalars (`yes` is true, `017` is 15, `1e3` is an int), keys as text, merge keys
+ * applied, then JSON. Empty documents are left out. Throws `YAML_INVALID` with `line:column` of
+ * every error; a key that occurs twice is one.
  */
 export function parseYaml(text: string): JsonValue[] {
   const lines = new LineCounter()
@@ -32,8 +33,8 @@ export function parseYaml(text: string): JsonValue[] {
 }
 
 /**
- * The documents of a text that is JSON or YAML, told apart as kubectl does it: what begins with a brace and is JSON is JSON,
- * `1.0` in it a double. Throws `YAML_INVALID`.
+ * The documents of a text that is JSON or YAML, detected as kubectl does: what begins with a brace
+ * and is JSON is JSON, `1.0` in it a double. Throws `YAML_INVALID`.
  */
 export function parseJsonOrYaml(text: string): JsonValue[] {
   if (!/^\s*\{/.test(text)) return parseYaml(text)

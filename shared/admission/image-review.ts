@@ -8,7 +8,7 @@ import type { AdmissionRequest, Decision } from './types.ts'
 /** `imagepolicy.k8s.io/v1alpha1`: the only version there is. */
 export const IMAGE_REVIEW_API_VERSION = 'imagepolicy.k8s.io/v1alpha1'
 
-/** What the key of an annotation has to contain, anywhere, for the API server to send it. */
+/** The API server sends only annotations whose key contains this text. */
 export const REVIEWED_ANNOTATION = '.image-policy.k8s.io/'
 
 /** A checked ImageReview. */
@@ -20,7 +20,7 @@ export interface ImageReview {
   namespace?: string
 }
 
-/** An ImageReview as an answer: `spec` may be left out, a missing `status` would mean no. */
+/** An ImageReview response: `spec` may be left out, a missing `status` would mean no. */
 export interface ImageReviewAnswer {
   apiVersion: typeof IMAGE_REVIEW_API_VERSION
   kind: 'ImageReview'
@@ -116,10 +116,10 @@ export function podRequest(
   }
 }
 
-/** Audit annotation: what policies and the engine warn of, since an ImageReview has no other place for it. */
+/** Warnings go into this audit annotation, because an ImageReview has no field for them. */
 export const AUDIT_WARNINGS = 'image-policy-warnings'
 
-/** The ImageReview that carries a decision: always with kind, version and status, whatever the decision holds. */
+/** Builds the ImageReview response, which always has kind, version and status. */
 export function toImageReview(decision: Decision): ImageReviewAnswer {
   const { allowed, status, warnings } = decision
   const auditAnnotations = cleanAuditAnnotations({

@@ -76,7 +76,7 @@ function applyOperation(draft: Draft, written: JsonObject, budget: CopyBudget): 
   }
 }
 
-/** The operation with every member of the right type; a missing `value` is null, as in the API server. */
+/** Checks the types of an operation. A missing `value` is null, as in the API server. */
 function checked(written: { [key: string]: JsonValue }): JsonPatchOperation {
   const op = getOwn(written, 'op')
   const path = getOwn(written, 'path')

@@ -63,7 +63,7 @@ export class Draft {
   }
 }
 
-/** The value at a target; undefined for a missing object key. Throws for an array index that does not exist. */
+/** Returns undefined for a missing object key, and throws for a missing array index. */
 export function valueAt({ parent, key }: Target, doing: string): JsonValue | undefined {
   if (!Array.isArray(parent)) return getOwn(parent, key)
   const index = arrayIndex(key, parent.length)

@@ -4,7 +4,7 @@ import { MAX_ERRORS, MAX_IDENTIFIER_CHARS, MAX_LISTED_ERRORS } from '../limits/r
 
 /** Reads members of the review and remembers everything that is wrong with them. */
 export class Reader {
-  /** What is read, for the message. */
+  /** The name of the document, for messages. */
   readonly #what: string
   readonly #errors: Diagnostic[] = []
   #count = 0
@@ -95,7 +95,7 @@ export function isAbsent(value: JsonValue | undefined): value is null | undefine
   return value === null || value === undefined
 }
 
-/** What a value is, without showing what may be secret or large: short strings are quoted, the rest is named. */
+/** Describes a value. Only short strings are quoted, as others may be secret or large. */
 export function describe(value: JsonValue | undefined): string {
   if (value === undefined) return 'missing'
   if (value === null) return 'null'

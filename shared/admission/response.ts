@@ -19,7 +19,7 @@ import {
 /** The webhook that answers: only a mutating one may return a patch. */
 export type Phase = 'mutate' | 'validate'
 
-/** An AdmissionReview as an answer. */
+/** An AdmissionReview response. */
 export interface ResponseReview {
   apiVersion: typeof ADMISSION_API_VERSION
   kind: 'AdmissionReview'
@@ -28,7 +28,7 @@ export interface ResponseReview {
 
 /**
  * The AdmissionReview that carries a decision. It passes the API server's response checks whatever
- * the decision holds: a denial has a code ≥ 400, a message and no patch; a validate answer never
+ * the decision holds: a denial has a code ≥ 400, a message and no patch; a validate response never
  * has a patch; warnings and audit annotations are cleaned and cut to what the API server keeps.
  */
 export function toReview(uid: string, decision: Decision, phase: Phase): ResponseReview {
@@ -125,14 +125,14 @@ function toStatus(status: AdmissionStatus | undefined): AdmissionStatus {
 
 type Causes = NonNullable<AdmissionStatus['details']>['causes']
 
-/** As many as fit: with many policies and long messages the causes alone could be larger than an answer may be. */
+/** Keeps as many causes as fit, because all of them could exceed the response size limit. */
 function causesOf(causes: Causes): Causes {
   return causes
     .slice(0, MAX_LISTED_ERRORS)
     .map((cause) => ({ ...cause, message: cut(cause.message, MAX_CAUSE_CHARS) }))
 }
 
-/** Control characters and lone surrogates: the API server drops a warning's, and JSON cannot carry the latter. */
+/** The API server drops warnings with control characters; JSON cannot carry lone surrogates. */
 const UNPRINTABLE = /[^ -~\u00a0-\ud7ff\ue000-\u{10ffff}]/gu
 
 /**
@@ -148,7 +148,7 @@ function cleanWarnings(warnings: readonly string[]): string[] {
   let chars = 0
   for (const warning of distinct) {
     chars += [...warning].length
-    // One warning's worth is kept free for the one that counts the rest.
+    // Room is reserved for a last warning that says how many were omitted.
     if (chars > MAX_WARNINGS_CHARS - MAX_WARNING_CHARS && out.length < distinct.length - 1) {
       return [...out, `and ${distinct.length - out.length} more warnings`]
     }
@@ -158,8 +158,8 @@ function cleanWarnings(warnings: readonly string[]): string[] {
 }
 
 /**
- * Audit annotations whose keys make `<webhook>/<key>` a qualified name, as the API server requires; two keys that
- * become the same are told apart by a number, because the API server keeps only the first.
+ * Audit annotations whose keys make `<webhook>/<key>` a qualified name, as the API server requires;
+ * two keys that become the same get a numeric suffix, because the API server keeps only the first.
  */
 export function cleanAuditAnnotations(
   annotations: Readonly<Record<string, string>>,
@@ -182,13 +182,13 @@ function cleanKey(key: string): string {
   return name === '' ? 'annotation' : name
 }
 
-/** The message of a denial as it may stand in an answer: never empty, and no longer than a terminal can take. */
+/** Returns a denial message that is never empty and short enough for a terminal. */
 export function denialMessage(status: AdmissionStatus | undefined): string {
   const message = cut(status?.message.trim() ?? '', MAX_MESSAGE_CHARS)
   return message === '' ? 'denied without explanation' : message
 }
 
-/** The text in at most `max` characters (code points), ending in `…` when something was left out. */
+/** Truncates to `max` code points, ending in `…` if anything was cut. */
 function cut(text: string, max: number): string {
   if (text.length <= max) return text
   const characters = [...text]

@@ -32,7 +32,7 @@ export function parseReview(value: JsonValue): AdmissionRequest {
   return parsed
 }
 
-/** The uid of an AdmissionReview that may be wrong in every other way, so that the answer can still be well-formed. */
+/** Reads the uid of a possibly invalid AdmissionReview, so that the response can echo it. */
 export function readUid(value: JsonValue): string | undefined {
   const request = isJsonObject(value) ? getOwn(value, 'request') : undefined
   const uid = isJsonObject(request) ? getOwn(request, 'uid') : undefined
@@ -45,8 +45,9 @@ const HEAD =
   /^\s*\{\s*"kind"\s*:\s*"AdmissionReview"\s*,\s*"apiVersion"\s*:\s*"[^"\\]{1,64}"\s*,\s*"request"\s*:\s*\{\s*"uid"\s*:\s*"([A-Za-z0-9-]{1,128})"/
 
 /**
- * The uid at the beginning of a body that could not be parsed (too large, cut short, nested too deeply), in the member
- * order the API server writes. Good for refusing only: nothing else of such a body is believed.
+ * The uid at the beginning of a body that could not be parsed (too large, cut short, nested too
+ * deeply), in the member order the API server writes. Good for refusing only: nothing else of such
+ * a body is believed.
  */
 export function peekUid(head: string): string | undefined {
   return HEAD.exec(head.slice(0, 1024))?.[1]

@@ -34,7 +34,7 @@ function hasOrAll(entries: readonly string[], value: string): boolean {
   return entries.includes('*') || entries.includes(value)
 }
 
-/** `pods` is no subresource, `pods/*` is pods and all of them, `*` every resource without one, `*` with `/*` everything. */
+/** `pods` excludes subresources and `pods/*` includes them. The same holds with `*` for `pods`. */
 function coversResource(entry: string, target: RuleTarget): boolean {
   const slash = entry.indexOf('/')
   const resource = slash < 0 ? entry : entry.slice(0, slash)

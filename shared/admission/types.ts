@@ -24,7 +24,7 @@ export type UserInfo = {
 
 export type Operation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT'
 
-/** A checked AdmissionRequest. `object` and `oldObject` are null where the API server sends null. */
+/** A validated AdmissionRequest. `object` and `oldObject` are null if they were sent so. */
 export interface AdmissionRequest {
   uid: string
   kind: GroupVersionKind
@@ -78,6 +78,6 @@ export interface Decision {
   patch: readonly JsonPatchOperation[]
   warnings: readonly string[]
   auditAnnotations: Readonly<Record<string, string>>
-  /** For the one log line of this decision: policies, images, digests, cache and seal use, calls made. */
+  /** Fields for the decision's log line: policies, images, digests, cache, seal and calls. */
   record: Readonly<Record<string, unknown>>
 }

@@ -44,7 +44,7 @@ export interface IdentNode extends NodeBase {
   name: string
 }
 
-/** `operand.field`, or `has(operand.field)` when `test` is set. Optional selection is a call of `_?._`. */
+/** `operand.field`, or `has(…)` of it if `test` is set. Optional selection calls `_?._`. */
 export interface SelectNode extends NodeBase {
   k: 'select'
   operand: Node
@@ -52,7 +52,7 @@ export interface SelectNode extends NodeBase {
   test?: true
 }
 
-/** A call. After checking `overloads` holds every matching overload id: one means it is resolved statically. */
+/** A call. The checker lists matching ids in `overloads`; a single id is bound statically. */
 export interface CallNode extends NodeBase {
   k: 'call'
   fn: string

@@ -32,7 +32,7 @@ export function utf8Length(text: string): number {
   return bytes
 }
 
-/** Order of two strings by code point: -1, 0 or 1. UTF-16 order differs where surrogates meet U+E000 … U+FFFF. */
+/** Compares by code point, which differs from UTF-16 order for surrogates and U+E000…U+FFFF. */
 export function compareStrings(a: string, b: string): number {
   if (a === b) return 0
   const length = Math.min(a.length, b.length)

@@ -25,7 +25,7 @@ function plainDecimal(value: number): string {
   return value.toFixed(20).replace(/\.?0+$/, '')
 }
 
-/** `string(timestamp)`: RFC 3339 in the zone it was written in, the fraction without trailing zeros. */
+/** `string(timestamp)`: RFC 3339 in the original zone, without trailing zeros. */
 export function timestampToString(value: Timestamp): string {
   const { offset } = value
   if (offset === 0) return timestampToUtc(value)

@@ -7,10 +7,10 @@ import type { Node } from './ast.ts'
  * with the same value and cost.
  */
 
-/** The environment an expression is checked in. `kubernetes`: as the API server; `kyverno`: as Kyverno's image policies; `spec`: cel-go's own. */
+/** Whose environment an expression is checked in: the API server's, Kyverno's or cel-go's. */
 export type Profile = 'kubernetes' | 'kyverno' | 'spec'
 
-/** A type by its CEL spelling: `bool`, `int`, `string`, `dyn`, `list(string)`, `map(string, list(string))`, `optional_type(int)`, an object or opaque type by name. */
+/** A type as CEL spells it, such as `dyn`, `map(string, list(string))` or an object's name. */
 export type TypeName = string
 
 /** A parse, check or planning (`program`) error with its source position. */

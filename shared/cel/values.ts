@@ -4,17 +4,13 @@ import { runeCount } from './code-points.ts'
 /**
  * A CEL value. Plain JSON is a CEL value as it is, so nothing is copied on the way in:
  *
- * | CEL | here |
- * |---|---|
- * | int | a safe integer `number`, or a `bigint` outside ±(2^53 - 1) |
- * | double | any other `number`, or a JsonDouble when the value is a safe integer (`1.0`, `-0.0`) |
- * | uint, timestamp, duration, type, optional, opaque | the classes below |
- * | bytes | `Uint8Array` |
- * | list | an array |
- * | map | a plain object (string keys) or a CelMap |
+ * | CEL | here | |---|---| | int | a safe integer `number`, or a `bigint` outside ±(2^53 - 1) | |
+ * double | any other `number`, or a JsonDouble when the value is a safe integer (`1.0`, `-0.0`) | |
+ * uint, timestamp, duration, type, optional, opaque | the classes below | | bytes | `Uint8Array` |
+ * | list | an array | | map | a plain object (string keys) or a CelMap |
  *
- * Int arithmetic on numbers is exact: a sum, difference or product of safe integers whose rounded double is itself a safe
- * integer was not rounded, and everything else goes through bigint.
+ * Int arithmetic on numbers is exact: a sum, difference or product of safe integers whose rounded
+ * double is itself a safe integer was not rounded, and everything else goes through bigint.
  */
 export type CelValue =
   | null
@@ -275,7 +271,7 @@ function otherKey(key: CelValue): CelValue {
   return isComposite ? key : `${typeName(key)} ${debugText(key)}`
 }
 
-/** The other numeric values a map lookup tries: a double as int and uint, an int as uint, a uint as int. */
+/** A map lookup also tries a double as int and uint, an int as uint, and a uint as int. */
 function numericAliases(key: CelValue): CelValue[] {
   if (key instanceof Uint) return key.value <= INT_MAX ? [normalInt(key.value)] : []
   if (isInt(key)) return key >= 0 ? [new Uint(BigInt(key))] : []
@@ -329,7 +325,7 @@ export function isMap(value: CelValue): value is CelMap | { [key: string]: CelVa
   return value instanceof CelMap || isPlainMap(value)
 }
 
-/** The own property of a plain map, or undefined: `__proto__` and `constructor` are keys like any other. */
+/** Reads an own property, so that `__proto__` and `constructor` are ordinary keys. */
 export function ownField(map: { [key: string]: CelValue }, key: string): CelValue | undefined {
   const value = map[key]
   return value !== undefined && Object.hasOwn(map, key) ? value : undefined
@@ -382,7 +378,7 @@ function objectTypeName(value: CelResult): string {
   return 'map'
 }
 
-/** cel-go's size of a value for cost: code points, bytes, entries; the size of what a present optional holds; else 1. */
+/** cel-go's size for costs: code points, bytes, entries, an optional's content, or else 1. */
 export function sizeOf(value: CelResult): number {
   if (typeof value === 'string') return runeCount(value)
   if (isList(value)) return value.length

@@ -16,9 +16,10 @@ export function pinnedDigest(image: string): string | undefined {
 }
 
 /**
- * Patches that append the digest to every image that has none, in the order of the images; the rest of the text stays as its author
- * wrote it. Images without an entry in `digests` (keyed by the exact text) are left alone. Throws
- * `IMAGE_REFERENCE_INVALID` for an image with an entry that is not a reference.
+ * Patches that append the digest to every image that has none, in the order of the images; the rest
+ * of the text stays as its author wrote it. Images without an entry in `digests` (keyed by the
+ * exact text) are left alone. Throws `IMAGE_REFERENCE_INVALID` for an image with an entry that is
+ * not a reference.
  */
 export function pinPatches(
   images: readonly ImagePlace[],

@@ -9,7 +9,7 @@ const DOCKER_HUB_ALIAS = 'docker.io'
 /** Where Docker Hub's API answers. */
 const DOCKER_HUB_API = 'registry-1.docker.io'
 
-/** A host name or IPv4 address, or an IPv6 address in brackets, and a port: what container runtimes accept. */
+/** Runtimes accept a host name, an IPv4 or a bracketed IPv6 address, and a port. */
 const HOST =
   /^(?:[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?(?:\.[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?)*|\[[0-9A-Fa-f:.]{2,45}\])(?::[0-9]{1,5})?$/
 const REPOSITORY = /^[a-z0-9_./-]{2,255}$/
@@ -17,11 +17,13 @@ const EMPTY_OR_RELATIVE = /(?:^|\/)\.{0,2}(?:\/|$)/
 const TAG = /^[A-Za-z0-9_.-]{1,128}$/
 
 /**
- * The parts of an image reference by go-containerregistry's rules with weak validation, as Kyverno uses it: the first component
- * is a registry when it has a `.` or `:` or is `localhost`; otherwise, the registry is Docker Hub, where a single component
- * stands for `library/…`; the tag is `latest` when neither tag nor digest is written. Unlike there, a tag beside a digest is kept,
- * and what no container runtime accepts is refused: a host outside the host grammar, and the repository components ``,
- * `.` and `..`, which would change the path of a registry request. Throws `IMAGE_REFERENCE_INVALID`.
+ * The parts of an image reference by go-containerregistry's rules with weak validation, as Kyverno
+ * uses it: the first component is a registry when it has a `.` or `:` or is `localhost`; otherwise,
+ * the registry is Docker Hub, where a single component stands for `library/…`; the tag is `latest`
+ * when neither tag nor digest is written. Unlike there, a tag beside a digest is kept, and what no
+ * container runtime accepts is refused: a host outside the host grammar, and the repository
+ * components ``, `.` and `..`, which would change the path of a registry request. Throws
+ * `IMAGE_REFERENCE_INVALID`.
  */
 export function parseReference(text: string): ImageReference {
   if (text.length > MAX_REFERENCE_CHARS) {
@@ -55,8 +57,9 @@ export function isReference(text: string): boolean {
 }
 
 /**
- * The reference as its author wrote it with `@sha256:…` behind it; the text itself when it ends in that digest already. Throws
- * `IMAGE_REFERENCE_INVALID` when it is not a reference or has another digest.
+ * The reference as its author wrote it with `@sha256:…` behind it; the text itself when it ends in
+ * that digest already. Throws `IMAGE_REFERENCE_INVALID` when it is not a reference or has another
+ * digest.
  */
 export function withDigest(text: string, digest: string): string {
   if (!isDigest(digest)) throw invalid(text, 'the digest to append is not sha256')

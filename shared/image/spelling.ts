@@ -27,7 +27,8 @@ interface Pieces {
  * A rule that matched one spelling only could be bypassed with another. Never throws; the result
  * for an invalid reference is unspecified.
  *
- * @example spellings('nginx') // ['nginx', 'nginx:latest', 'library/nginx', …, 'docker.io/library/nginx:latest', …]
+ * @example spellings('nginx') // ['nginx', 'nginx:latest', 'library/nginx', …,
+ * 'docker.io/library/nginx:latest', …]
  */
 export function spellings(text: string): string[] {
   const pieces = piecesOf(text)
@@ -52,7 +53,7 @@ export function plainSpellings(text: string): string[] {
   return [...new Set([text, `${name}${tag}${digest}`, `${name}${tag}`])]
 }
 
-/** Splits where container runtimes do: they also take a first component with a capital letter for a registry. */
+/** Splits as container runtimes do: a first component with a capital is also a registry. */
 function piecesOf(text: string): Pieces {
   const at = text.indexOf('@')
   const name = at < 0 ? text : text.slice(0, at)

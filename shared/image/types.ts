@@ -2,11 +2,11 @@
 export interface ImageReference {
   /** Exactly what was parsed. */
   text: string
-  /** Registry as Kubernetes and Kyverno name it: `docker.io` is spelled `index.docker.io` here, as go-containerregistry does. */
+  /** The registry. As in Kyverno, `docker.io` is spelled `index.docker.io`. */
   registry: string
   /** `library/nginx`, `kyverno/kyverno`. */
   repository: string
-  /** The tag as written; `latest` when neither tag nor digest was written; undefined for a digest-only reference. */
+  /** The tag; `latest` without tag and digest, and undefined with a digest alone. */
   tag?: string
   /** `sha256:<64 hex>`. */
   digest?: string

@@ -3,13 +3,13 @@ import { KIB, MIB } from './units.ts'
 /** A request as a whole, milliseconds: the default of the API server's `--request-timeout`. */
 export const REQUEST_TIMEOUT_MS = 60_000
 
-/** Writing or deleting one object, milliseconds: the API server's bound, whatever the client asks for. */
+/** The API server's timeout for writing or deleting one object, milliseconds. */
 export const WRITE_TIMEOUT_MS = 34_000
 
 /** A request body, bytes: the API server's own bound. */
 export const MAX_SERVER_BODY_BYTES = 3 * MIB
 
-/** A webhook's answer that is read as YAML, characters: the parser needs up to 1 KB for each. */
+/** A webhook response that is read as YAML, characters: the parser needs up to 1 KB for each. */
 export const MAX_YAML_REPLY_CHARS = 64 * KIB
 
 /** A stored object, bytes: etcd's default. */
@@ -21,7 +21,7 @@ export const MAX_STORED_BYTES = 1.5 * MIB
  */
 export const MAX_PATCHED_CHARS = 8 * MIB
 
-/** Retries after `Retry-After`, and requests in a chain of redirects: the bounds of Go's clients. */
+/** Go's clients make this many retries after `Retry-After`, and requests per redirect chain. */
 export const MAX_WEBHOOK_RETRIES = 10
 export const MAX_WEBHOOK_REDIRECTS = 10
 

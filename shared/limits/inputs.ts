@@ -1,15 +1,15 @@
 import { MIB } from './units.ts'
 
-/** A file whose objects are all kept, bytes: a dump of all CRDs of a large cluster has about 20 MiB. */
+/** A file whose objects are all kept, bytes. A large cluster's CRDs take about 20 MiB. */
 export const MAX_INPUT_BYTES = 32 * MIB
 
-/** One document or item of a List, characters: the API server takes 3 MiB, and indentation adds to it. */
+/** One document or List item, characters. The API server accepts 3 MiB without indentation. */
 export const MAX_DOCUMENT_CHARS = 8 * MIB
 
 /** Values in one document, aliases expanded: 3 MiB of JSON at 10 bytes a value. */
 export const MAX_DOCUMENT_VALUES = 300_000
 
-/** Nesting of a JSON body, levels: Go's decoder stops at 10,000; no Kubernetes object comes near 500. */
+/** Nesting of a JSON body, levels. Go allows 10,000; no Kubernetes object comes near 500. */
 export const MAX_JSON_DEPTH = 500
 
 /** A policy document, bytes. */

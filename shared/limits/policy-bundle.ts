@@ -1,12 +1,18 @@
 import { MIB } from './units.ts'
 
-/** A signed policy bundle as it is stored, bytes: some four hundred policies; reading that many takes a second, and an isolate holds it twice meanwhile. */
+/**
+ * A stored policy bundle, bytes: about 400 policies. Reading them takes a second, and the instance
+ * holds the bundle twice meanwhile.
+ */
 export const MAX_POLICY_BUNDLE_BYTES = 4 * MIB
 
-/** Fetching and checking a policy bundle, milliseconds: nobody waits for it but a function that has just started. */
+/** Fetching and checking a policy bundle, milliseconds. Only a new instance waits for it. */
 export const POLICY_BUNDLE_TIMEOUT_MS = 5000
 
-/** How long reviews of a function that has just started wait for its first policy bundle, milliseconds, and a third of their own time at most. */
+/**
+ * How long reviews of a function that has just started wait for its first policy bundle,
+ * milliseconds, and a third of their own time at most.
+ */
 export const POLICY_BUNDLE_WAIT_MS = 2000
 
 /**

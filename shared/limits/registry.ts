@@ -1,8 +1,9 @@
 import { KIB, MIB } from './units.ts'
 
 /**
- * All bodies but attestations that registries may send for one review, bytes: they are kept until it is answered, and whoever creates a Pod chooses the
- * registries. An ordinary image with its signatures takes 20 KiB.
+ * All bodies but attestations that registries may send for one review, bytes: they are kept until
+ * it is answered, and a Pod's author chooses the registries. An ordinary image with its signatures
+ * takes 20 KiB.
  */
 export const MAX_SESSION_BYTES = 16 * MIB
 
@@ -23,11 +24,12 @@ export const MAX_BLOB_BYTES = 8 * MIB
 
 /**
  * The attestations of one review together as they are stored, bytes. Base64 adds a third, so this
- * holds three SBOMs of 20 MB, and reading them fits a Lambda of 1024 MB: see docs/development/benchmarks.md.
+ * holds three SBOMs of 20 MB, and reading them fits a Lambda of 1024 MB: see
+ * docs/development/benchmarks.md.
  */
 export const MAX_ATTESTATION_BYTES = 96 * MIB
 
-/** The same on Workers, where an isolate has 128 MB for everything. */
+/** The same on Workers, where an instance has 128 MB for everything. */
 export const MAX_WORKER_ATTESTATION_BYTES = 8 * MIB
 
 /** Signed payload of a cosign layer, bytes: real ones are under 1 KiB. */
@@ -54,12 +56,12 @@ export const MAX_REDIRECTS = 5
 /** Requests of one review that are under way at once: Workers allows six connections. */
 export const MAX_CONCURRENT_CALLS = 6
 
-/** One registry request without an answer, milliseconds. */
+/** Timeout of one registry request, milliseconds. */
 export const REGISTRY_CALL_TIMEOUT_MS = 5000
 
 /**
- * A repository is marked silent after this long without an answer, milliseconds: registries answer in
- * tenths of a second, and a deadline may end a call early.
+ * A repository is marked silent after this long without an answer, milliseconds: registries answer
+ * in tenths of a second, and a deadline may end a call early.
  */
 export const UNRESPONSIVE_AFTER_MS = 1000
 
@@ -71,23 +73,24 @@ export const BREAKER_OPEN_MS = 5000
 
 /**
  * Wait for the ping that tells a hanging repository from a registry that is down, milliseconds: a
- * wrong "down" denies every team's images, so there is room for a new connection to a busy registry.
+ * wrong "down" denies every team's images, so there is room for a new connection to a busy
+ * registry.
  */
 export const PING_TIMEOUT_MS = 2000
 
-/** Tries of one registry or KMS call, the first included; only throttling and 5xx are tried again. */
+/** Attempts per registry or KMS call, including the first. Only throttling and 5xx retry. */
 export const MAX_TRIES = 2
 
-/** Longest random wait before a registry call is tried again, milliseconds: spreads the isolates that failed together. */
+/** Longest random delay before a retry, milliseconds, so that instances do not retry together. */
 export const REGISTRY_RETRY_DELAY_MS = 200
 
 /** A registry token without `expires_in`, milliseconds (the token specification's default). */
 export const REGISTRY_TOKEN_TTL_MS = 60_000
 
-/** Registry tokens kept between reviews: those of attackers' registries may be as long as `MAX_TOKEN_BYTES`. */
+/** Registry tokens cached between reviews. A hostile one can be `MAX_TOKEN_BYTES` long. */
 export const MAX_KEPT_TOKENS = 200
 
-/** No registry token is kept longer, milliseconds, whatever `expires_in` says: a revoked login should not live on. */
+/** Longest caching of a registry token, milliseconds, so that revoked credentials expire. */
 export const MAX_REGISTRY_TOKEN_TTL_MS = 3_600_000
 
 /**

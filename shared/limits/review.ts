@@ -7,15 +7,15 @@ export const MAX_BODY_BYTES = 7 * MIB
 export const MIN_CLUSTER_BODY_BYTES = 64 * KIB
 
 /**
- * Memory for the reviews that one instance has under way, bytes, unless its platform says otherwise:
- * a quarter of what the Lambda template gives a function.
+ * Memory for the reviews that one instance has under way, bytes, unless its platform says
+ * otherwise: a quarter of what the Lambda template gives a function.
  */
 export const MAX_REVIEW_MEMORY_BYTES = 256 * MIB
 
-/** The same on Workers, bytes: half of an isolate, whose values are smaller than those of Node. */
+/** The same on Workers, bytes: half of an instance, whose values are smaller than those of Node. */
 export const MAX_WORKER_REVIEW_MEMORY_BYTES = 64 * MIB
 
-/** The part of that memory which large reviews may fill, and of the rest one cluster's small ones. */
+/** The share of that memory for large reviews, and of the rest for one cluster's small ones. */
 export const REVIEW_MEMORY_SHARE = 3 / 4
 
 /** The memory up to which a review is small, bytes: a Pod of some 50 kB fits. */
@@ -44,17 +44,17 @@ export const REVIEW_COST_BYTES = {
   indexKeys: 40 * KIB,
 } as const
 
-/** How long an API server may keep an answer to an ImageReview, seconds: its own maximum. */
+/** How long an API server may cache an ImageReview response, seconds: its own maximum. */
 export const MAX_IMAGE_REVIEW_TTL_SECONDS = 1800
 
 /** Webhook `?timeout=`, seconds: the API server's own default and maximum. */
 export const DEFAULT_TIMEOUT_SECONDS = 10
 export const MAX_TIMEOUT_SECONDS = 30
 
-/** Kept back from the deadline to send the answer, milliseconds. */
+/** Time reserved before the deadline to send the response, milliseconds. */
 export const DEADLINE_RESERVE_MS = 300
 
-/** uid, names, group, version, kind or resource of a review, characters: Kubernetes itself stops at 253. */
+/** A review's uid, names, group, version, kind or resource, characters. Kubernetes allows 253. */
 export const MAX_IDENTIFIER_CHARS = 1024
 
 /** Errors of one review that are kept: a hostile body could have a million. */
@@ -66,16 +66,16 @@ export const MAX_LISTED_ERRORS = 20
 /** A warning where not all fit, characters: the API server cuts longer ones once 4,096 are used. */
 export const MAX_WARNING_CHARS = 256
 
-/** All warnings of one answer, characters. */
+/** All warnings of one response, characters. */
 export const MAX_WARNINGS_CHARS = 4096
 
-/** A denial message, characters: long enough for every failing policy, short enough for a terminal. */
+/** A denial message, characters. It fits every failing policy, and also a terminal. */
 export const MAX_MESSAGE_CHARS = 16 * KIB
 
 /** The message of one cause of a denial, characters: the whole of it is in the denial message. */
 export const MAX_CAUSE_CHARS = 2 * KIB
 
-/** An audit annotation value, characters: the API server's own limit for `auditAnnotations` of a policy. */
+/** An audit annotation value, characters. The API server has this limit for policies. */
 export const MAX_AUDIT_VALUE_CHARS = 10 * KIB
 
 /** Bytes that all `copy` operations of one JSON patch may add: the API server's own default. */
@@ -87,5 +87,5 @@ export const MAX_IMAGES = 1000
 /** Images of one ImageReview: each stands in all three lists of the Pod that it is decided as. */
 export const MAX_REVIEWED_IMAGES = Math.floor(MAX_IMAGES / 3)
 
-/** An image reference, characters (registry host 255 + repository 255 + tag 128 + digest 71 and separators). */
+/** An image reference, characters: host 255, repository 255, tag 128, digest 71, separators. */
 export const MAX_REFERENCE_CHARS = 800

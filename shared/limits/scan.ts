@@ -9,8 +9,8 @@ export const MAX_REMEMBERED_BYTES = 16 * KIB
 /** One policy library, unpacked, bytes: fifty policies take a fifth of a MiB. */
 export const MAX_LIBRARY_BYTES = 16 * MIB
 
-/** Places, fields, notices or causes in a folded list: the rest would push the verdict off the screen. */
+/** Items shown in a collapsed list. More would push the verdict off the screen. */
 export const MAX_FOLDED_ITEMS = 5
 
-/** Scans that one run may spend on proving fixes. One is enough unless fixes have to be taken back. */
+/** Scans per run to verify fixes. One is enough unless fixes have to be reverted. */
 export const MAX_FIX_SCANS = 64

@@ -1,6 +1,6 @@
 import { KIB } from './units.ts'
 
-/** A seal lives this long by default, milliseconds: both phases of one API request take less than a minute. */
+/** A seal's default lifetime, milliseconds. Both phases of a request take under a minute. */
 export const SEAL_TTL_MS = 120_000
 
 /** No seal lives longer, milliseconds, whatever the config says. */

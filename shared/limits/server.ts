@@ -4,7 +4,7 @@ import { MIB } from './units.ts'
 
 /**
  * The part of a process's heap that reviews under way may take. The rest is for caches, policies,
- * registries' answers and garbage.
+ * registry responses and garbage.
  */
 export const REVIEW_HEAP_SHARE = 1 / 4
 

@@ -1,8 +1,8 @@
 import { KIB, MIB } from './units.ts'
 
 /**
- * Referrers of one digest that are listed: cosign 3 adds one with each attestation, so this is years
- * of several nightly ones. An entry takes about 450 bytes.
+ * Referrers of one digest that are listed: cosign 3 adds one with each attestation, so this is
+ * years of several nightly ones. An entry takes about 450 bytes.
  */
 export const MAX_REFERRERS = 5000
 
@@ -16,8 +16,8 @@ export const MAX_REFERRER_PAGES = 100
 export const MAX_SIGNATURE_READS = 1000
 
 /**
- * The beginning of a large Sigstore bundle that is fetched to learn its type, bytes: certificate, log
- * entry and timestamp come first and take about half of this.
+ * The beginning of a large Sigstore bundle that is fetched to learn its type, bytes: certificate,
+ * log entry and timestamp come first and take about half of this.
  */
 export const BUNDLE_START_BYTES = 24 * KIB
 
@@ -28,13 +28,13 @@ export const BUNDLE_START_BYTES = 24 * KIB
 export const MAX_COMPARED_LAYERS = 10
 export const MAX_COMPARED_LAYER_BYTES = 4 * MIB
 
-/** Candidate signatures of one layout fetched at the same time: leaves room for the other layout below six connections. */
+/** Concurrent signature fetches per layout, so that both layouts fit in six connections. */
 export const SIGNATURE_BATCH = 4
 
-/** Candidate signatures kept with a cached verdict: enough to explain it, small times every cache entry. */
+/** Candidate signatures cached with a verdict: enough to explain it, at little memory. */
 export const MAX_CACHED_CANDIDATES = 10
 
-/** Payloads of attestations that one isolate keeps with its verdicts, bytes: a Worker has 128 MiB for everything. */
+/** Attestation payloads cached per instance, bytes. A Worker has only 128 MiB in total. */
 export const MAX_CACHED_PAYLOAD_BYTES = 8 * MIB
 
 /** One decoded signature, bytes: RSA 8192 takes 1,024, everything else less. */
@@ -70,10 +70,10 @@ export const MAX_TIMESTAMP_BYTES = 64 * KIB
 /** An OCSP response, bytes: real ones take one to five thousand. */
 export const MAX_OCSP_BYTES = 64 * KIB
 
-/** A CRL, bytes: a hundred thousand entries, gone through in 100 ms; those of code-signing authorities take less than half. */
+/** A CRL, bytes: 100,000 entries, read in 100 ms. Code-signing CAs need less than half. */
 export const MAX_CRL_BYTES = 4 * MIB
 
-/** One OCSP request, and one CRL, without an answer, milliseconds: the Notary Project's own thresholds. */
+/** Timeouts of an OCSP request and of a CRL, milliseconds, as in the Notary Project. */
 export const OCSP_TIMEOUT_MS = 2000
 export const CRL_TIMEOUT_MS = 5000
 
@@ -84,7 +84,7 @@ export const MAX_RSA_BITS = 8192
 /** Certificates of one chain. */
 export const MAX_CHAIN_CERTIFICATES = 10
 
-/** Certificates of a timestamp authority in a policy, and intermediates among them: Kyverno's own bounds. */
+/** A timestamp authority's certificates, and intermediates among them, as in Kyverno. */
 export const MAX_TSA_CERTIFICATES = 12
 export const MAX_TSA_INTERMEDIATES = 10
 

@@ -4,7 +4,7 @@ import { doubleQuoted, hasJsonOnlyEscape } from './escapes.ts'
 import { plainJson } from './scalars.ts'
 import { createNode, type SourceNode } from './source-node.ts'
 
-/** Thrown at anything that is left to the library. There is only one, since stack traces are slow. */
+/** Thrown for syntax that is left to the library. It is shared, as stack traces are slow. */
 export const UNCOMMON = new Error('uncommon YAML')
 
 export function giveUp(): never {
@@ -42,7 +42,7 @@ export class CommonTokens {
     this.text = text
   }
 
-  /** Moves to the next token, and is true if that is on another line. Nothing accepts a tab there. */
+  /** Moves to the next token; true if it is on another line. A tab is never accepted there. */
   skip(): boolean {
     const { text, lineStart } = this
     let at = this.at

@@ -17,7 +17,7 @@ export type ParsedPart =
   | { text: string; value: JsonValue; outline(): SourceNode; comments: readonly number[] }
   | { text: string; errors: readonly TextError[] }
 
-/** What the library would accept, while kubectl refuses it or reads something else. */
+/** The library accepts these patterns, but kubectl rejects them or reads them differently. */
 const REFUSED: readonly [RegExp, string][] = [
   [/^---/, 'invalid document separator: only a comment may follow --- on its line'],
   [

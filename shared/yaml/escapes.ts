@@ -3,7 +3,7 @@ import { CST } from 'yaml'
 /** A backslash at the end of a line, and the empty lines after it. */
 export const ESCAPED_GAP = /\\\r?\n[ \t]*\r?\n/
 
-/** The value of a scalar in double quotes. The library alone loses a line feed in an `ESCAPED_GAP`. */
+/** Decodes a double-quoted scalar. The library alone loses a line feed in an `ESCAPED_GAP`. */
 export function doubleQuoted(written: string, onError: () => void): string {
   const source = ESCAPED_GAP.test(written) ? withGapsEscaped(written) : written
   const token = { type: 'double-quoted-scalar' as const, offset: 0, indent: 0, source }

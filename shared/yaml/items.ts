@@ -3,8 +3,8 @@ import { endOfJson } from './json-text.ts'
 import { cutterOf, endOfMatch, searchFrom, type TextPart } from './parts.ts'
 
 /**
- * A document cut around the entries of its `items`. The cuts are made without parsing. One that falls
- * between quotes or brackets leaves them open in the part before it, which is then an error.
+ * A document cut around the entries of its `items`. The cuts are made without parsing. One that
+ * falls between quotes or brackets leaves them open in the part before it, which is then an error.
  */
 export interface CutList {
   /** Maps that hold the other fields, and an empty `items`. */

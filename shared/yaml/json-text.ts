@@ -16,8 +16,9 @@ function endOfString(text: string, start: number): number {
 }
 
 /**
- * The offset after the value at `start`, found by counting brackets. One that was cut off ends where
- * the next object of a stream begins. Undefined if it has the comments, quotes or anchors of YAML.
+ * The offset after the value at `start`, found by counting brackets. One that was cut off ends
+ * where the next object of a stream begins. Undefined if it has the comments, quotes or anchors of
+ * YAML.
  */
 export function endOfJson(text: string, start: number): number | undefined {
   if (text[start] === '"') return endOfString(text, start)

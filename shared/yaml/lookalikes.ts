@@ -2,7 +2,7 @@ import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../limits/review.ts'
 import { type LexedToken, type TextError, tokensOf } from './survey.ts'
 
-/** A character that passes for another or for none, as web pages, chats and word processors bring them. */
+/** An invisible or look-alike character, as pasted from web pages and word processors. */
 export interface Lookalike extends TextError {
   written: string
   meant: string
@@ -110,7 +110,7 @@ function withoutProse({ source, type }: LexedToken, key: string): string {
   )
 }
 
-/** Each token with the keys above it, told by their columns, since a broken text has no tree. */
+/** Each token with the keys above it, found by their columns, since a broken text has no tree. */
 function* withKeys(text: string): Generator<[LexedToken, string[]]> {
   const keys: { name: string; column: number }[] = []
   let lineStart = 0
@@ -122,7 +122,7 @@ function* withKeys(text: string): Generator<[LexedToken, string[]]> {
     else if (type?.endsWith('scalar')) {
       while (!isInBlock && (keys.at(-1)?.column ?? -1) >= column) keys.pop()
       const isKey = !isInBlock && after === ':'
-      // Between braces all keys are on one line, and only the last one counts.
+      // Between braces all keys are on one line, and only the last one is used.
       if (isKey && token.follows === 'comma') keys.pop()
       const names = keys.map(({ name }) => name)
       yield [token, isKey ? [...names.filter((name) => name === 'annotations'), ''] : names]

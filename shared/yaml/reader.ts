@@ -26,12 +26,12 @@ export interface YamlError {
   message: string
 }
 
-/** The documents of a text, scalars left as they are written: what they are is for Go's rules to say, not for the library's. */
+/** Parses documents with scalars unresolved, because Go's rules decide their types. */
 export function parseNodes(text: string, lineCounter?: LineCounter): readonly Document.Parsed[] {
   const found = parseAllDocuments(text, {
     ...(lineCounter && { lineCounter }),
     prettyErrors: false,
-    // The library would compare every pair of keys; the reader below asks a map.
+    // The library would compare every pair of keys; the reader below uses a map.
     uniqueKeys: false,
     schema: 'failsafe',
   })
@@ -49,7 +49,7 @@ function mendEscapedGaps(document: Document, text: string): void {
   })
 }
 
-/** The syntax errors of a document. The library need not know the `!!` tags, which are resolved here. */
+/** Lists a document's syntax errors. Unknown `!!` tags are none: they are resolved here. */
 export function problemsOf(document: Document, text: string): YAMLError[] {
   return [...document.errors, ...document.warnings].filter(
     ({ code, pos }) => code !== 'TAG_RESOLVE_FAILED' || !text.startsWith('!!', pos[0]),
@@ -57,8 +57,9 @@ export function problemsOf(document: Document, text: string): YAMLError[] {
 }
 
 /**
- * A document as the API server gets it from kubectl, counting what aliases multiply, and every error of it. Whoever reads the value
- * looks at the errors first. `maxValues` bounds the values, aliases expanded.
+ * A document as the API server gets it from kubectl, counting what aliases multiply, and every
+ * error of it. Code that reads the value looks at the errors first. `maxValues` bounds the values,
+ * aliases expanded.
  */
 export function readNodes(
   document: Document,
@@ -112,7 +113,7 @@ class Reader {
     }
     if (isMap(node)) return this.#map(node, depth).outline(start)
     if (!isSeq(node)) return createNode(isScalar(node) ? this.#scalar(node) : null, start, end)
-    // The items of a sequence are nodes: nobody has put anything else there.
+    // The items of a sequence are always nodes, because they come from the parser.
     const items = node.items.map((item) => this.#read(item as Node | null, depth + 1))
     return createListNode(items, start)
   }
@@ -141,7 +142,7 @@ class Reader {
     return this.#read(target, depth + 1)
   }
 
-  /** Against the YAML specification, kubectl lets a merge overwrite the keys that stand before it. */
+  /** Unlike the YAML specification, kubectl lets a merge overwrite earlier keys. */
   #map(map: YAMLMap, depth: number): SourceNodeFields {
     const fields = new SourceNodeFields()
     const written = new Set<string>()
@@ -186,7 +187,7 @@ function isMergeKey(key: unknown): key is Scalar {
   return key.tag === '!' || key.tag === 'tag:yaml.org,2002:merge'
 }
 
-/** A key as text. Numbers and booleans are written out; Go has nothing for null and for collections. */
+/** Formats a key. Go accepts numbers and booleans, but not null or collections. */
 export function keyText(node: unknown): string | undefined {
   if (!isScalar(node)) return undefined
   try {

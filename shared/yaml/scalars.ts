@@ -4,7 +4,7 @@ import { JsonDouble, type JsonValue, parseJson } from '../json.ts'
 
 /** Scalars as Go's YAML library resolves them: YAML 1.1, with a few rules of its own. */
 
-/** What keeps a node from being JSON. */
+/** Thrown for a node that has no JSON form. */
 export class NotJson extends Error {
   readonly node: Node
   constructor(node: Node, message: string) {
@@ -18,9 +18,9 @@ type Resolved = string | bigint | number | boolean | null
 
 const TAG = 'tag:yaml.org,2002:'
 
-/** What Go makes of a scalar. Throws `NotJson`. */
+/** Resolves a scalar as Go does. Throws `NotJson`. */
 export function resolve(node: Scalar): Resolved {
-  // The text without its quotes; the value is the same but for a few tags the library knows whatever the schema.
+  // The unquoted text. It differs from the value only for tags that the library always resolves.
   const text = node.source ?? ''
   const tag = node.tag?.startsWith(TAG) ? node.tag.slice(TAG.length) : node.tag
   switch (tag) {
@@ -94,7 +94,7 @@ const WORDS: ReadonlyMap<string, Resolved> = new Map([
 const INTEGER = /^([-+]?)(0[xX][0-9a-fA-F]+|0[oO]?[0-7]+|0[bB][01]+|0|[1-9][0-9]*)$/
 const FLOAT = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/
 
-/** More digits than any finite float has, in any base but the binary one; and too many to be worth reading. */
+/** No finite float has this many digits, except in binary, so longer numbers are not read. */
 const MAX_DIGITS = 400
 
 function plain(text: string): Resolved {
@@ -111,13 +111,13 @@ function plain(text: string): Resolved {
 }
 
 function toInteger(sign: string, digits: string): bigint {
-  // `017` is octal here, and BigInt wants to be told so.
+  // `017` is octal here, and BigInt needs the `0o` prefix for that.
   const octal = /^0[0-7]+$/.test(digits) ? `0o${digits.slice(1)}` : digits.toLowerCase()
   const value = BigInt(octal)
   return sign === '-' ? -value : value
 }
 
-/** What is left of it after Go has written it as JSON and the API server has read that: a float of integral value is an int. */
+/** Mimics a round trip through Go's JSON, which turns a whole float into an int. */
 export function jsonOf(node: Scalar, value: Resolved): JsonValue {
   const json = toJson(value)
   if (json !== undefined) return json

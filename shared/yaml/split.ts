@@ -2,7 +2,7 @@ import { endOfJson } from './json-text.ts'
 import { cutterOf, endOfMatch, searchFrom, type TextPart } from './parts.ts'
 
 const SEPARATOR = /---(?<![^\r\n]---)/g
-/** A comment after the dashes stays with the next document, and so do dashes that kubectl refuses. */
+/** A comment after the dashes stays with the next document, as does an invalid separator. */
 const VALID_SEPARATOR = /---[ \t]*(?:(?:\r\n?|\n)\ufeff?|$|(?=#))/y
 const VISIBLE = /[^ \t\r\n]/g
 const OBJECT_ON_NEW_LINE = /[\r\n]\{/g

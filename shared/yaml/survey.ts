@@ -1,10 +1,10 @@
 import { CST, Lexer } from 'yaml'
 import { hasJsonOnlyEscape } from './escapes.ts'
 
-/** What a comma or bracket counts for, tokens: each can cost the parser an error or a collection. */
+/** A comma or bracket weighs this many tokens, as the parser may allocate a node for it. */
 const PUNCTUATION_TOKENS = 4
 
-/** Tokens of a document that needs the YAML library, about 50,000 lines. It takes 400 bytes for each. */
+/** Tokens per document for the YAML library (about 50,000 lines), at 400 bytes each. */
 const MAX_DOCUMENT_TOKENS = 300_000
 
 export interface TextError {
@@ -29,7 +29,7 @@ export interface LexedToken {
   follows: string | null
 }
 
-/** By type of token: what the library accepts or explains badly, and Go refuses or reads otherwise. */
+/** Tokens that Go rejects or reads differently, and the library accepts or explains badly. */
 const REFUSALS: Readonly<Record<string, [(token: LexedToken) => boolean, string]>> = {
   'flow-map-start': [({ after }) => after === '{', UNRENDERED_TEMPLATE],
   'directive-line': [() => true, 'kubectl cannot read % directives: remove this line'],
@@ -59,7 +59,7 @@ const REFUSALS: Readonly<Record<string, [(token: LexedToken) => boolean, string]
 /** Tokens of the lexer that stand for no text. */
 const MARKERS = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]
 
-/** Where a document's comments start, or why it should not be parsed. Lexing takes little memory. */
+/** Finds a document's comments, or a reason not to parse it. Lexing takes little memory. */
 export function survey(text: string): number[] | TextError {
   const comments: number[] = []
   let count = 0

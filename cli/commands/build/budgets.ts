@@ -10,8 +10,8 @@ export interface BundleBudget {
 }
 
 /**
- * Limits per function bundle. A Worker is uploaded whole. Of a Lambda bundle, the bytes count that
- * every deployment loads; the chunks that one loads ahead count in the time.
+ * Limits per function bundle. A Worker is uploaded whole. A Lambda bundle's bytes are those that
+ * every deployment loads; preloaded chunks show in the time.
  * Times leave a quarter for noise, and are of a deployment that does not load the AWS SDK.
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {

@@ -39,7 +39,7 @@ const ENTRIES: Readonly<Record<BundleName, string>> = {
   worker: 'worker.ts',
 }
 
-/** Lazy modules that nearly every first review needs. They go into the chunk that a Lambda starts with. */
+/** Nearly every first review needs these lazy modules, so they join a Lambda's start chunk. */
 const COMMON = ['functions/events/emit.ts', 'shared/engine/existing/controlled.ts']
 const VERIFYING = [
   ...COMMON,
@@ -184,7 +184,7 @@ interface BundleSizes {
 const DEPLOYMENT_MODULE = 'countersign:deployment'
 const AWS_SDK = /node_modules\/@(?:aws|aws-sdk|smithy)\//
 
-/** Measures a function bundle. A chunk that was merged into another has no file, and counts there. */
+/** Measures a function bundle. A merged chunk is included in the file it was merged into. */
 function sizesOf(
   files: NewBundle['files'],
   { outputs }: Metafile,

@@ -16,8 +16,9 @@ import { POLICY_FILE, POLICY_TEXT } from '../demo/policy.ts'
 import { REVIEWED_POLICY, reviewPolicy } from '../demo/review-policy.ts'
 
 /**
- * What first answers are timed with: the shipped policy with a PEM key, a secret as the sealing
- * key, and a Pod of three signed images by tag. Nothing in it names a host but the local registry.
+ * The deployment that cold starts are timed with: the shipped policy with a PEM key, a secret as
+ * the sealing key, and a Pod of three signed images by tag. Nothing in it names a host but the
+ * local registry.
  */
 export interface Reference {
   /** The config document and the policy files that the deployment is made of. */
@@ -79,7 +80,7 @@ export async function createReference(registry: LocalRegistry): Promise<Referenc
     imageReview: event('image-review', {
       apiVersion: 'imagepolicy.k8s.io/v1alpha1',
       kind: 'ImageReview',
-      // Nobody pins for an image review.
+      // An image review cannot pin images.
       spec: { containers: pushed.map(({ pinned }) => ({ image: pinned })), namespace },
     }),
   }

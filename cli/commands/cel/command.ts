@@ -268,7 +268,7 @@ function answer(line: Line, session: CelSession, profile: Profile): CelRecord {
   try {
     return session.run(toCelRequest(parseJson(line.text), profile)).record
   } catch (thrown) {
-    // One line must not end the run of ten thousand, whatever is wrong with it.
+    // An invalid line must not stop the remaining ones.
     return { phase: 'input', error: toAdmissionError(thrown, 'reading a line').message }
   }
 }

@@ -17,7 +17,7 @@ export class DemandWriter {
     return this.#cel(this.#reduced(demand))
   }
 
-  /** Without constants inside, so that no attestor is named in vain. */
+  /** Constants are folded first, so that no unused attestor is declared. */
   #reduced(demand: Demand): Demand {
     if (typeof demand === 'boolean') return demand
     if ('by' in demand) return this.#unusable.has(demand.by) ? false : demand
@@ -68,7 +68,7 @@ export class DemandWriter {
     return name
   }
 
-  /** A name has one payload, so a condition gets a name for each attestor whose payload it reads. */
+  /** A name has one payload, so a condition needs one name per attestor that it reads. */
   #attestation({ name: wanted, fields, condition }: PlannedAttestation, by: MigratedAttestor) {
     const key = JSON.stringify([fields, condition && this.#attestor(by)])
     const known = this.attestations.find((each) => each.key === key)

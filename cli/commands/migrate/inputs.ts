@@ -8,7 +8,7 @@ import { objectsOf, readDocuments, type SourceObject } from '#shared/policy/docu
 import { Diagnostics } from '#shared/policy/document/shape.ts'
 import { type MigrationNote, Origin, stringAt, textOf, valueAt } from './notes.ts'
 
-/** The objects in files, folders and standard input. What cannot be parsed may be a policy, and is told. */
+/** Reads files, folders and standard input. Parse errors are reported: they may hide a policy. */
 export async function readSources(io: Io, paths: readonly string[]) {
   refuseStdinTwice(paths)
   const files = new Map<string, TextFile>()

@@ -32,7 +32,7 @@ export interface Migration {
   files: [string, string][]
 }
 
-/** Translates all objects. They are taken together: one's Secret or absence bears on another. */
+/** Translates all objects. They are read together, because one may refer to another. */
 export async function migrate(
   origins: readonly Origin[],
   options: Omit<MigrationSettings, 'secret'>,
@@ -80,7 +80,7 @@ function plansOf(origins: readonly Origin[], options: Omit<MigrationSettings, 's
   return plans.map((plan) => (lenient ? withoutRequired(plan, lenient) : plan))
 }
 
-/** One good signature meets `required`, even where a policy that denies nothing wants more. */
+/** One valid signature satisfies `required`, even if an audit-only policy requires more. */
 function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
   if (!plan.digests.required || !plan.actions.includes('Deny')) return plan
   const reason = `required would also admit an image that satisfies only a part of ${lenient.title}: enforce that rule, or add attestors here`
@@ -112,7 +112,7 @@ function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] 
   return []
 }
 
-/** A misspelt kind or group must not drop a policy in silence. */
+/** A misspelt kind or group must not drop a policy silently. */
 function looksLikePolicy(value: Record<string, unknown>, kind: string): boolean {
   return (
     /^Cluster(Image)?Policy$/i.test(kind) ||

@@ -7,7 +7,7 @@ import { Diagnostics, formatPath, type Path, type Shape } from '#shared/policy/d
  */
 export type NoteLevel = 'note' | 'closed' | 'omitted'
 
-/** Something to tell about a place in the input. */
+/** A diagnostic about a location in the input. */
 export interface MigrationNote {
   level: NoteLevel
   file: string
@@ -35,12 +35,12 @@ export class Origin {
     return new Origin(this.file, this.object, this.notes, [...this.#path, ...steps])
   }
 
-  /** A place counted from the top of the object. */
+  /** Returns the location of a path from the root of the object. */
   root(...steps: Path): Origin {
     return new Origin(this.file, this.object, this.notes, steps)
   }
 
-  /** The same place with a list of its own, which starts with the notes so far. */
+  /** Returns the same location with a separate copy of the notes so far. */
   fork(): Origin {
     return new Origin(this.file, this.object, [...this.notes], this.#path)
   }
@@ -55,7 +55,7 @@ export class Origin {
     return undefined
   }
 
-  /** The value in its shape. A field that is not understood may restrict, so then nothing is written. */
+  /** Parses a value. An unknown field could be a restriction, so it omits the whole part. */
   read<T>(shape: Shape<T>, value: unknown): T | undefined {
     const errors = new Diagnostics()
     const read = shape(value, [], errors)
@@ -80,7 +80,7 @@ export function stringAt(value: unknown, ...path: readonly string[]): string | u
   return typeof found === 'string' && found !== '' ? found : undefined
 }
 
-/** A scalar as text. A list or a map gives none: parsed maps have no prototype, so `String` would throw. */
+/** Formats a scalar. Lists and maps give '': `String` throws on maps without a prototype. */
 export function textOf(value: unknown): string {
   return typeof value === 'object' ? '' : String(value)
 }

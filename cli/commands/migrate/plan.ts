@@ -31,7 +31,7 @@ export function someOf(of: readonly Demand[]): Demand {
   return { least: 1, of }
 }
 
-/** Tells why a demand has no counterpart, and gives the one that no image meets. */
+/** Reports a rule that cannot be translated, and returns `false`, so that it denies. */
 export function unmet(origin: Origin, reason: string): false {
   origin.tell('closed', `${reason}; until then no image passes this check`)
   return false

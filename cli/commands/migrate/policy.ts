@@ -19,8 +19,8 @@ export interface WrittenPolicy {
 }
 
 /**
- * Writes a plan as YAML and loads it. An attestor that does not load vouches for nothing; any other
- * error leaves the policy unwritten. Both are told at the plan's origin.
+ * Writes a plan as YAML and loads it. An attestor that fails to load verifies nothing; any other
+ * error leaves the policy unwritten. Both are reported at the plan's origin.
  */
 export async function writePolicy(
   plan: PolicyPlan,
@@ -52,7 +52,7 @@ export async function writePolicy(
   }
 }
 
-/** Puts each list of the resource rules on one line. Their words need no quotes between brackets. */
+/** Puts each list of the resource rules on one line. Their items never need quotes. */
 function compact(yaml: string): string {
   return yaml.replace(/^ {4}resourceRules:\n( {6}.*\n)+/m, (rules) =>
     rules.replaceAll(/:\n((?: {10}- .*\n)+)/g, (_, items: string) => {

@@ -31,7 +31,7 @@ export function keyOf(key: string, hash: string | undefined, origin: Origin): ob
   return { kms: key, ...given({ hashAlgorithm }) }
 }
 
-/** The public key that an entry of a Secret among the input holds. `entry` says which one is read. */
+/** Reads a public key from an entry of a Secret in the input. `entry` describes which. */
 export function keyFromSecret(
   name: string,
   text: string | undefined,
@@ -50,10 +50,10 @@ export function isPublicSigstore(url: string | undefined): boolean {
   return !url || /^(https:\/\/)?(rekor|fulcio)\.sigstore\.dev\/?$/.test(url)
 }
 
-/** Trusting the public instance in its place would let in what that one vouches for. */
+/** Trusting the public instance in its place would admit images that were signed there. */
 export function privateSigstore(url: string | undefined): string {
   return `${url} is not Sigstore's public instance, and its keys are not in this file: write the attestor with trustedRoot or tuf.mirror`
 }
 
-/** Notation checks revocation by default, which Countersign does only when it is told to. */
+/** Notation checks revocation by default, which Countersign does only when it is configured. */
 export const STRICT_REVOCATION = { 'countersign.dev/notary-revocation': 'strict' }

@@ -27,9 +27,9 @@ export interface SampleRequest {
  */
 export interface RequestTerm {
   cel: string
-  /** Undefined if the source's answer cannot be told. */
+  /** Undefined if the original policy's result is unknown. */
   holds: (sample: SampleRequest) => boolean | undefined
-  /** Changes to a sample that bear on the answer. */
+  /** Changes to a sample that affect the result. */
   hints: readonly Partial<SampleRequest>[]
 }
 

@@ -7,8 +7,8 @@ import { ALWAYS, allOf, type RequestTerm, type SampleRequest, selectorTerm } fro
 import { WORKLOADS } from './workloads.ts'
 
 /**
- * Requests that `migrate` tries in search of one that a policy applies to. Their number doubles with
- * each condition; past this, the policy's test has fewer cases.
+ * Requests that `migrate` tries in search of one that a policy applies to. Their number doubles
+ * with each condition; past this, the policy's test has fewer cases.
  */
 const MAX_SAMPLE_REQUESTS = 2000
 
@@ -24,7 +24,7 @@ export class TestWriter {
   /** Tags by the folder of their layout. */
   readonly #layouts = new Map<string, Set<string>>()
 
-  /** Returns the number of expected results. `stem` is the policy's file name without its ending. */
+  /** Returns the number of expected results. `stem` is the file name without extension. */
   add(plan: PolicyPlan, stem: string, attestors: readonly MigratedAttestor[]): number {
     const cases = casesOf(plan)
     if (cases.length === 0) return 0

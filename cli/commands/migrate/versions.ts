@@ -6,7 +6,7 @@ export interface SourceVersion {
   minor: number
 }
 
-/** Reads an option's value. The Helm charts count differently, which the major number shows. */
+/** Reads an option's value. The major number shows if a chart version was given by mistake. */
 export function versionParser(majors: readonly number[], example: string) {
   return (text: string): SourceVersion => {
     const [, major, minor] = /^v?(\d+)\.(\d+)(\.\d+)?$/.exec(text) ?? []

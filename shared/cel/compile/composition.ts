@@ -4,7 +4,7 @@ import { compile } from './compile.ts'
 import type { Environment } from './environment.ts'
 import { printType, type Type } from './type.ts'
 
-/** Variables of a policy, compiled in order, and the environment in which expressions see all of them. */
+/** A policy's compiled variables, and the environment that declares all of them. */
 export interface Composition {
   variables: readonly { name: string; result: CompileResult }[]
   environment: Environment
@@ -48,7 +48,7 @@ const DECLARABLE: ReadonlySet<Type['kind']> = new Set<Type['kind']>([
   'uint',
 ])
 
-/** The type of a variable as its field declares it: scalars, lists and maps stay, everything else is `dyn`. */
+/** A variable's field type keeps scalars, lists and maps; anything else becomes `dyn`. */
 function declaredType(type: Type): TypeName {
   if (DECLARABLE.has(type.kind)) return printType(type)
   const params = type.params.map(declaredType).join(', ')

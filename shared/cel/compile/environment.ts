@@ -59,7 +59,7 @@ export interface EnvironmentOptions {
   objectTypes?: ObjectTypes
   /** Additional functions, or additional overloads of existing ones. */
   declare?: readonly FunctionDeclaration[]
-  /** Refuses constant patterns that are not RE2 when an expression is checked; without it, they are refused when it is planned. */
+  /** With this, invalid constant patterns fail the check; without it, they fail planning. */
   regex?: RegexEngine
   /** With `Object`, `JSONPatch` and `jsonpatch.escapeKey`, as in mutating admission policies. */
   patchTypes?: boolean

@@ -36,8 +36,8 @@ export function sortIssues(issues: readonly Issue[]): Issue[] {
 }
 
 /**
- * The text cel-go prints for these issues: per issue `ERROR: <input>:line:column: message`, the source line and a caret
- * under the place. Wide characters get wide dots, as in cel-go.
+ * The text cel-go prints for these issues: per issue `ERROR: <input>:line:column: message`, the
+ * source line and a caret under the place. Wide characters get wide dots, as in cel-go.
  */
 export function formatIssues(source: string, issues: readonly Issue[]): string {
   const lines = source.split('\n')

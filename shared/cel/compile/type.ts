@@ -24,7 +24,7 @@ export type TypeKind =
 /** A type of the checker. Compare with `sameType`, not with `===`. */
 export interface Type {
   readonly kind: TypeKind
-  /** The name at run time, such as `google.protobuf.Duration`, `list` or `net.IP`; of a type variable, its own name. */
+  /** The runtime name, such as `list` or `net.IP`, or the name of a type variable. */
   readonly name: string
   readonly params: readonly Type[]
   /** True for a wrapper type, which holds the primitive or null. */
@@ -130,7 +130,7 @@ export function unwrapOptional(type: Type): Type {
   return isOptional(type) ? (type.params[0] ?? DYN) : type
 }
 
-/** True when both are the same type. With `anyParams`, type variables are the same whatever their names. */
+/** True if both are the same type. With `anyParams`, all type variables are equal. */
 export function sameType(a: Type, b: Type, anyParams = false): boolean {
   if (a === b) return true
   if (a.kind !== b.kind || a.params.length !== b.params.length) return false
@@ -187,7 +187,7 @@ const BY_NAME: ReadonlyMap<string, Type> = new Map([
 
 /** How `parseType` resolves names that are not built in. */
 export interface TypeNames {
-  /** True for a name that has a field table: it is a `struct`, any other unknown name is `opaque`. */
+  /** True if the name has a field table, and so is a `struct` rather than `opaque`. */
   isStruct?: (name: string) => boolean
   /** Type variables by name. */
   params?: ReadonlyMap<string, Type>

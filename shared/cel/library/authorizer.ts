@@ -24,7 +24,7 @@ export interface AuthorizerAttributes {
   labelSelector?: string
 }
 
-/** The value of `authorizer`. Its checks are host calls named `authorize` with one argument: `{user, verb, …attributes}`. */
+/** `authorizer`, whose checks call the host's `authorize` with `{user, verb, …attributes}`. */
 export class Authorizer extends Opaque {
   readonly type = 'kubernetes.authorization.Authorizer'
   readonly user: AuthorizerUser

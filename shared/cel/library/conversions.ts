@@ -181,7 +181,7 @@ function intToUint(value: number | bigint): CelResult {
   return checkedUint(BigInt(value))
 }
 
-/** A double as Go's `strconv.FormatFloat(value, 'g', -1, 64)` prints it: shortest digits, an exponent below 1e-4 and from 1e6 on. */
+/** Formats as Go's `FormatFloat(value, 'g', -1, 64)`: exponents below 1e-4 and from 1e6 on. */
 export function doubleToString(value: number | JsonDouble): string {
   return formatDouble(toNumber(value), 1e6)
 }

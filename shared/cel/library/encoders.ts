@@ -4,7 +4,7 @@ import { CelError, type CelResult } from '../values.ts'
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/
 
-/** The bytes of standard base64, padded or not; line ends are skipped and unused bits ignored, as in Go. */
+/** Decodes base64, padded or not. As in Go, line ends and unused bits are ignored. */
 function decode(text: string): CelResult {
   const plain = text.replace(/[\r\n]/g, '')
   if (!BASE64.test(plain)) return new CelError('illegal base64 data')

@@ -34,8 +34,8 @@ import {
 import { quote } from './strings.ts'
 
 /**
- * `format` as the API server pins it (string library version 2, first-generation formatter, locale en_US): `%f` groups
- * thousands, `%e` is written with `×10` and superscripts.
+ * `format` as the API server pins it (string library version 2, first-generation formatter, locale
+ * en_US): `%f` groups thousands, `%e` is written with `×10` and superscripts.
  */
 function format(template: string, args: CelValue[], times: string): CelResult {
   return formatWith(template, args, (clause, value) => formatValue(clause, value, times))

@@ -21,7 +21,7 @@ export class Ip extends Opaque {
   }
 }
 
-/** An address in its canonical text: dotted decimals, or IPv6 groups with the longest run of zeros left out. */
+/** Formats an address canonically; IPv6 omits the longest run of zeros. */
 export function formatIp(ip: Ip): string {
   if (ip.width === 32) {
     return [24n, 16n, 8n, 0n].map((shift) => (ip.bits >> shift) & 0xffn).join('.')

@@ -131,7 +131,7 @@ function unmarshal(text: string): CelResult {
   }
 }
 
-/** JSON as Go writes it: keys in order, `<`, `>` and `&` escaped, integral doubles without a fraction. */
+/** Writes JSON as Go does: sorted keys, `<>&` escaped, whole doubles without a fraction. */
 function marshal(value: CelValue): CelResult {
   const plain = toJson(value)
   if (plain instanceof CelError) return plain

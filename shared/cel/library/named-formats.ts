@@ -41,7 +41,7 @@ const MESSAGES = {
 
 const compiled = new Map<string, RegExp>()
 
-/** True when the whole text matches one of the fixed patterns above: all of them are matched in linear time. */
+/** True if the whole text matches. The fixed patterns above all run in linear time. */
 function matches(pattern: string, text: string): boolean {
   if (!compiled.has(pattern)) compiled.set(pattern, new RegExp(`^(?:${pattern})$`))
   return compiled.get(pattern)?.test(text) === true

@@ -2,8 +2,9 @@ import { type Guard, instance, int, type Library, overload, string } from '../ru
 import { CelError, type CelResult, double, INT_MAX, INT_MIN, normalInt, Opaque } from '../values.ts'
 
 /**
- * A Kubernetes quantity: `value × 10^scale`. `exact` is Go's int64 representation, where the value fits an int64 and the
- * scale is at least nano; what Go holds as a big decimal is never an integer to `isInteger()`, whatever its value.
+ * A Kubernetes quantity: `value × 10^scale`. `exact` is Go's int64 representation, where the value
+ * fits an int64 and the scale is at least nano; what Go holds as a big decimal is never an integer
+ * to `isInteger()`, whatever its value.
  */
 export class Quantity extends Opaque {
   readonly type = 'kubernetes.Quantity'
@@ -156,7 +157,7 @@ export function roundedUp(value: bigint, scale: number, least = NANO): Quantity 
   return new Quantity((value < 0n ? -1n : 1n) * (kept + up), least, false)
 }
 
-/** Order of two quantities: -1, 0 or 1. Exponents are compared before anything is multiplied out. */
+/** Returns -1, 0 or 1. Exponents are compared first, to avoid huge multiplications. */
 export function compareQuantities(a: Quantity, b: Quantity): -1 | 0 | 1 {
   const signs = [signOf(a), signOf(b)] as const
   if (signs[0] !== signs[1]) return signs[0] < signs[1] ? -1 : 1

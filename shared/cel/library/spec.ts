@@ -37,7 +37,7 @@ import { math } from './math.ts'
 import { regexExtension } from './regexes.ts'
 import { strings } from './strings.ts'
 
-/** `format` as the CEL specification has it: plain numbers, nothing quoted inside lists and maps. */
+/** The specification's `format`: plain numbers, and no quotes inside lists and maps. */
 function format(template: string, args: CelValue[]): CelResult {
   return formatWith(template, args, formatValue)
 }

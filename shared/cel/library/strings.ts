@@ -91,7 +91,7 @@ function replaceAll(text: string, old: string, replacement: string): string {
   return replace(text, old, replacement, -1)
 }
 
-/** The first `count` occurrences replaced; an empty `old` is found before every code point and at the end. */
+/** Replaces the first `count` matches. An empty `old` matches around every code point. */
 function replace(text: string, old: string, replacement: string, count: Int): string {
   if (old === replacement || count === 0) return text
   if (old === '') return insert(Array.from(text), replacement, count)

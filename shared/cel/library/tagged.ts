@@ -25,7 +25,7 @@ import {
 import { doubleToString } from './conversions.ts'
 import { parseDuration, parseTimestamp } from './time.ts'
 
-/** A CEL value as JSON that keeps its type: what conformance cases and `countersign cel` exchange. */
+/** A CEL value as JSON with its type, as used by conformance cases and `countersign cel`. */
 export type TaggedValue =
   | { int: string }
   | { uint: string }

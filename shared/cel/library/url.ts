@@ -235,7 +235,7 @@ function percentDecode(text: string): string {
   })
 }
 
-/** The query's keys, each with all its values in order; parts that cannot be decoded are left out, as Go leaves them out. */
+/** Maps each key to its values in order. As in Go, undecodable parts are skipped. */
 function queryOf({ parts }: Url): CelMap {
   const lists = new Map<string, string[]>()
   for (const pair of parts.query.split('&')) {

@@ -29,8 +29,8 @@ const MAX_HEIGHT = 1000
 /** Go's limit on instructions: 128 MB at 40 bytes each. */
 const MAX_SIZE = (128 << 20) / 40
 /**
- * The limit on range bounds in all classes of a pattern: 8 MB. Go allows 32 times as many, but an
- * isolate has only 128 MB in total.
+ * The limit on range bounds in all classes of a pattern: 8 MB. Go allows 32 times as many, but a
+ * Worker has only 128 MB in total.
  */
 const MAX_CLASS_NUMBERS = 1 << 20
 /** The limit on the product of nested repetition counts. */

@@ -42,7 +42,7 @@ function unpack(runs: string): Ranges {
 /** The cache of `property`, because each lookup scans all of Unicode. */
 const known = new Map<string, Ranges>()
 
-/** The runes of a category or script by its name in `\p{…}`, case and separators aside; undefined when there is none. */
+/** Looks up the runes of `\p{name}`, ignoring case and separators; undefined if unknown. */
 export function property(name: string): Ranges | undefined {
   const found = known.get(name)
   if (found !== undefined) return found

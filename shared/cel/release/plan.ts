@@ -118,7 +118,10 @@ function sum(a: Quantity, b: Quantity): CelResult {
   return add(near(a), near(b))
 }
 
-/** Quantities from Kubernetes 1.38 on: every int64 is an integer, huge exponents saturate, and digits past the precision round away from zero. */
+/**
+ * Quantities from Kubernetes 1.38 on: every int64 is an integer, huge exponents saturate, and
+ * digits past the precision round away from zero.
+ */
 const boundedQuantities: Library = {
   ...quantitiesWith({ decimal, sum }),
   quantity_get_float: overload('asApproximateFloat', [instance(Quantity)], (quantity) =>

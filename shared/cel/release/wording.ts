@@ -5,7 +5,7 @@ type Failure = Pick<Extract<RunResult, { kind: 'error' }>, 'message' | 'operands
 
 const NO_OVERLOAD = 'no such overload'
 const NUMBERS = ['int', 'uint', 'double']
-/** These types answer for every operator themselves, even for one that they do not have. */
+/** These types handle every operator themselves, even those that they do not support. */
 const RECEIVERS = ['string', 'google.protobuf.Timestamp', 'google.protobuf.Duration']
 const ORDERED = [...NUMBERS, 'bool', 'bytes']
 

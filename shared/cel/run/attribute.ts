@@ -125,8 +125,9 @@ function fieldNames(qualifiers: readonly Qualifier[]): FieldPath | undefined {
 }
 
 /**
- * A name of an unchecked tree. `a.b.c` may be a variable of that whole name, or field `c` of the variable `a.b`, and so on:
- * the longest name that exists wins, and what became part of the name costs nothing.
+ * A name of an unchecked tree. `a.b.c` may be a variable of that whole name, or field `c` of the
+ * variable `a.b`, and so on: the longest name that exists wins, and what became part of the name
+ * costs nothing.
  */
 function candidates(
   root: Extract<Root, { kind: 'candidates' }>,

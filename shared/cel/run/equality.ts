@@ -25,7 +25,7 @@ import { countWork } from './frame.ts'
 /** Work units for comparing one element of a list or map. */
 const PART_WORK = 50
 
-/** CEL equality: never an error; numbers compare across types, values of different types are unequal. */
+/** CEL equality never fails. Numbers compare across types; other mixed types are unequal. */
 export function equals(a: CelValue, b: CelValue): boolean {
   if (a === b) return true
   if (typeof a === 'string' || typeof a === 'boolean' || a === null) return false
@@ -111,8 +111,8 @@ export function isNumeric(value: CelValue): value is number | bigint | Uint | Js
 }
 
 /**
- * Order of two numbers of any numeric types, or undefined when one is NaN. Between an int or uint and a double,
- * cel-go rounds the integer to a double first; so do we.
+ * Order of two numbers of any numeric types, or undefined when one is NaN. Between an int or uint
+ * and a double, cel-go rounds the integer to a double first; so do we.
  */
 export function compareNumbers(
   a: number | bigint | Uint | JsonDouble,
@@ -135,7 +135,7 @@ function order(x: number | bigint, y: number | bigint): number {
   return x < y ? -1 : x > y ? 1 : 0
 }
 
-/** Order of two values of one comparable type, or the error cel-go gives when they have no order. */
+/** Compares two values of one type, or returns cel-go's error if they have no order. */
 export function compare(a: CelValue, b: CelValue): number | CelError {
   if (isNumeric(a) && isNumeric(b)) {
     return compareNumbers(a, b) ?? new CelError('NaN values cannot be ordered')

@@ -6,8 +6,9 @@ import { CelError, type CelResult, type CelValue } from '../values.ts'
 export const CEL_PER_CALL_COST = 1_000_000
 
 /**
- * CEL: work of one evaluation that its cost does not pay for, units of about a nanosecond. Some calls of cost 1 read a whole
- * text; the API server relies on its deadline there, a synchronous evaluation needs a bound.
+ * CEL: work of one evaluation that its cost does not pay for, units of about a nanosecond. Some
+ * calls of cost 1 read a whole text; the API server relies on its deadline there, a synchronous
+ * evaluation needs a bound.
  */
 const CEL_MAX_UNPAID_WORK = 1_000_000_000
 
@@ -156,7 +157,7 @@ export class Frame {
     this.#stop()
   }
 
-  /** Charges the budget for a variable this run has evaluated, which leaves less of it for the run itself. */
+  /** Charges the budget for an evaluated variable, which leaves less for the run itself. */
   chargeBudget(cost: number): void {
     const { budget } = this.options
     if (budget === undefined) return

@@ -33,9 +33,9 @@ export interface Implementation {
    * Receives the arguments, which have passed their guards and are never errors, then the frame.
    */
   readonly call: (...args: never[]) => CelResult
-  /** cel-go binds it as a variadic function: it stops at the first argument that is an error, at no cost of its own. */
+  /** cel-go binds it as variadic: it stops at the first error argument, at no extra cost. */
   readonly variadic?: true
-  /** cel-go binds the function once for all its overloads: every argument is evaluated even when several overloads remain. */
+  /** cel-go binds all overloads as one function, so every argument is always evaluated. */
   readonly singleton?: true
   /** Index of the argument that is a pattern for the regex engine. */
   readonly regex?: number

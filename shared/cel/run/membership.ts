@@ -20,8 +20,8 @@ interface NumberSets {
 }
 
 /**
- * `x in [constants]` as a set lookup, as cel-go's optimiser turns it into: it costs nothing beyond `x`. Undefined when an
- * element is not a primitive.
+ * `x in [constants]` as a set lookup, as cel-go's optimiser turns it into: it costs nothing beyond
+ * `x`. Undefined when an element is not a primitive.
  */
 export function membershipStep(arg: Step, elements: readonly CelValue[]): Step | undefined {
   const texts = new Set<CelValue>()
@@ -38,7 +38,7 @@ export function membershipStep(arg: Step, elements: readonly CelValue[]): Step |
   }
 }
 
-/** Adds the element, and its counterparts of the other numeric types where cel-go's conversion allows. */
+/** Adds the element, and its equivalents in other numeric types where cel-go converts. */
 function addNumber(sets: NumberSets, element: CelValue): void {
   if (isInt(element)) {
     sets.ints.add(element)

@@ -33,7 +33,7 @@ export class Program {
     this.#slots = slots
   }
 
-  /** The value or error of one run, with its exact cost. Never throws. An error after a pending host call is `pending`. */
+  /** Runs once and never throws. An error after a pending host call is `pending`. */
   evaluate(activation: Activation, options: EvaluateOptions = {}): RunResult & Evaluation {
     const frame = new Frame(activation, this.#slots, options)
     const outcome = this.#run(frame)

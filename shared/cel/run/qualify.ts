@@ -15,7 +15,7 @@ import {
 } from '../values.ts'
 import type { Frame } from './frame.ts'
 
-/** A map whose values are computed when they are looked up. Its lookups may spend from the frame's budget. */
+/** A map whose values are computed on lookup, which may spend the frame's budget. */
 export abstract class LazyMap extends CelMap {
   /** The value, undefined when there is no such key, or an error. */
   abstract lookup(key: CelValue, frame: Frame): CelResult | undefined

@@ -5,8 +5,9 @@ import { noSuchOverload, type Step } from './frame.ts'
 import { accepts, type Implementation } from './implementation.ts'
 
 /**
- * A call whose argument `index` is a pattern. The implementation receives the compiled Regex in its place. A pattern that is
- * a constant was compiled when the program was planned; then the call stops at the first error, as cel-go's does.
+ * A call whose argument `index` is a pattern. The implementation receives the compiled Regex in its
+ * place. A pattern that is a constant was compiled when the program was planned; then the call
+ * stops at the first error, as cel-go's does.
  */
 export function regexStep(
   impl: Implementation,

@@ -1,7 +1,7 @@
 import { parseReference } from '#shared/image/reference.ts'
 import { fits, literalStart } from '../wildcards.ts'
 
-/** Up to 3.3 a pattern is for the whole name. Connaisseur was rewritten for 3.4, and finds it anywhere. */
+/** Up to Connaisseur 3.3 a pattern matches the whole name; from 3.4 on, any part of it. */
 export type PatternReading = 'whole' | 'anywhere'
 
 /** A rule's pattern, and its position in `policy`. */
@@ -96,7 +96,10 @@ export function alwaysBeats(winner: RankedPattern, other: RankedPattern, reading
   return compareRanks(tieBreak(winner, reading), tieBreak(other, reading)) > 0
 }
 
-/** Since 3.4, longer components win and then the later rule; before, a longer first one and then the earlier. */
+/**
+ * From 3.4 on, longer components win, then the later rule. Before 3.4, a longer first component
+ * wins, then the earlier rule.
+ */
 function tieBreak({ pattern, index }: RankedPattern, reading: PatternReading): number[] {
   const lengths = pattern.split('/').map((part) => part.length)
   return reading === 'anywhere' ? [...lengths, index] : [lengths[0] ?? 0, -index]

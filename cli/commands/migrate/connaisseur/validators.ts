@@ -65,7 +65,7 @@ export type ConnaisseurRule = NonNullable<ReturnType<typeof connaisseurRuleShape
 type RuleOptions = NonNullable<ConnaisseurRule['with']>
 type Root = NonNullable<ReturnType<typeof trustRoot>>
 
-/** What a validator demands under a rule's options. `at` is the validator's place, `ruleAt` the rule's. */
+/** Translates a validator (located at `at`) with the options of a rule (at `ruleAt`). */
 export function validatorDemand(
   validator: ConnaisseurValidator,
   options: RuleOptions,
@@ -129,7 +129,7 @@ function cosignOf(
 ): MigratedAttestor['fields'] | false {
   const rekor = typeof host === 'string' ? host : stringAt(host, 'rekor')
   const rekorPubKey = stringAt(host, 'rekorPubkey')
-  // Release 2 asks a log only if the validator names one.
+  // Release 2 checks a log only if the validator names one.
   const isLogged = release === 3 ? options.verifyInTransparencyLog !== false : rekor !== undefined
   if (isLogged && !rekorPubKey && !isPublicSigstore(rekor)) return unmet(at, privateSigstore(rekor))
   const ctlog = given({

@@ -178,7 +178,7 @@ function noMatchPlan(values: Values, section: Origin): PolicyPlan[] {
   ]
 }
 
-/** An exempt image stays out of `matchImageReferences`, so that nobody asks its registry for a digest. */
+/** An exempt image stays out of `matchImageReferences`, so its digest is never looked up. */
 function selection(
   patterns: readonly string[],
   winners: readonly Rule[],
@@ -208,7 +208,7 @@ function selection(
   }
 }
 
-/** Images for which Connaisseur picks this rule are denied, and those of a winner pass this policy. */
+/** This denies images for which Connaisseur picks the rule; an overriding rule's pass. */
 function examplesOf(
   rule: Rule | undefined,
   winners: readonly Rule[],

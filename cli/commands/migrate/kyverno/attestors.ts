@@ -30,7 +30,7 @@ export interface EntryContext {
   attestation?: PlannedAttestation
 }
 
-/** A set needs `count` of its entries, or all. Each key of a `publicKeys` is an entry of its own. */
+/** A set needs `count` of its entries, or all. Each key in `publicKeys` is one entry. */
 export function setDemand(set: KyvernoAttestorSet, context: EntryContext, at: Origin): Demand {
   const of = (set.entries ?? []).flatMap((entry, index) =>
     entryDemands(entry, context, at.at('entries', index)),

@@ -56,7 +56,7 @@ export function isAmount(text: string): boolean {
   return /^[-+]?([\d.]+([numkMGTPE]|[KMGTPE]i|[eE][-+]?\d+)?|([\d.]+([nuµm]?s|[mh]))+)$/.test(text)
 }
 
-/** The strings that a key is looked for among. Kyverno's operators differ in how they read wildcards. */
+/** Lists the strings that a key is compared with. Operators differ in how they read wildcards. */
 export function membersOf(value: unknown): string[] | undefined {
   if (!Array.isArray(value) || hasVariables(value)) return undefined
   const texts = value.filter((each) => typeof each === 'string')
@@ -74,8 +74,8 @@ const ORDER: Readonly<Record<string, string>> = {
 const BUILT_IN = /^(request|images?|element(Index)?|serviceAccount(Name|Namespace))$/
 
 /**
- * The conditions of an attestation as CEL about `predicate`. `taken` names the rule's own variables.
- * A value of another type than the condition expects fails it.
+ * The conditions of an attestation as CEL about `predicate`. `taken` names the rule's own
+ * variables. A value of another type than the condition expects fails it.
  */
 export function predicateCel(
   blocks: readonly unknown[],

@@ -38,7 +38,7 @@ export type MetadataPlace = 'object' | 'template' | 'both'
 
 const AUTOGEN = 'pod-policies.kyverno.io/autogen-controllers'
 
-/** The controllers for which Kyverno copies a policy's rules about Pods. Any rule can prevent that. */
+/** Lists the controllers that Kyverno's autogen covers. Any rule can turn autogen off. */
 export function autogenKinds(policy: unknown, rules: readonly unknown[]): string[] {
   const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [])
   const descriptions = rules
@@ -65,7 +65,7 @@ export function scopeOf(rule: KyvernoRule, controllers: readonly string[], at: O
     resources?.kinds?.length ? resources.kinds.flatMap(workloadsOf) : WORKLOAD_KINDS
   const direct = new Set(matching.filters.flatMap(({ filter }) => namedIn(filter)))
   const isAutogen = direct.has('Pod') && controllers.length > 0
-  // For a controller that the rule names itself, an exclusion of Pods does not count.
+  // For a controller that the rule names itself, an exclusion of Pods is ignored.
   const copied = controllers.filter((kind) => !direct.has(kind))
   const kindsOf = (filter: KyvernoFilter, isMatch = true) => {
     const named = namedIn(filter)
@@ -104,7 +104,7 @@ export function scopeOf(rule: KyvernoRule, controllers: readonly string[], at: O
   }
 }
 
-/** Of `any`, `all` and the older form without either, only the first that is there counts. */
+/** Of `any`, `all` and the older form without either, only the first that is present is used. */
 function filtersOf({ any = [], all = [], ...plain }: KyvernoMatch, at: Origin) {
   const listed = (name: string, list: readonly KyvernoFilter[]) =>
     list.map((filter, index) => ({ filter, origin: at.at(name, index) }))
@@ -188,7 +188,7 @@ export function namespaceLabelsTerm(
 
 const NAMES = "[object.metadata.?name.orValue(''), object.metadata.?generateName.orValue('')]"
 
-/** Kyverno sees `generateName` in one phase and the generated name in the other, and either can deny. */
+/** Kyverno sees `generateName` in one phase and the final name in the other; both can deny. */
 function nameTerm(patterns: readonly string[], isMatch: boolean): RequestTerm {
   const test = fitsCel('name', patterns)
   return {

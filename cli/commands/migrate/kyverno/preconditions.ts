@@ -53,7 +53,7 @@ function patternsOf(operator: string, value: unknown, isFreeText: boolean): stri
   // In a look-up, Kyverno reads wildcards in the key too, and an annotation can have them.
   if (/^(any|all)?(not)?in$/.test(operator)) return isFreeText ? undefined : membersOf(value)
   if (!/^(not)?equal$/.test(operator) || typeof value !== 'string') return undefined
-  // Such a pattern can meet a key that Kyverno compares as a quantity.
+  // Such a pattern can match a key that Kyverno compares as a quantity.
   return isAmount(value) || /^[-+.\d]*[*?]/.test(value) ? undefined : [value]
 }
 

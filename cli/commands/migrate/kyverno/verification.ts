@@ -23,7 +23,7 @@ export function imagePartOf(
   const signed = checksOf(verification, variables, settings, at)
   // With attestors, the validations demand more than `required` does.
   const isBare = signed.length === 0 && verification.required !== false
-  // Before 1.19, an image that any policy verified meets `required`, as it does here.
+  // Before 1.19, an image that any policy verified satisfies `required`, as it does here.
   const required = isBare && (settings.kyvernoVersion?.minor ?? 19) < 19
   const reason =
     'since Kyverno 1.19, required without attestors denies: set it to false, or set an older --kyverno-version'

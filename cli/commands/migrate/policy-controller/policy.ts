@@ -170,7 +170,7 @@ function matchTerm({ match = [] }: Spec, at: Origin): RequestTerm {
   )
 }
 
-/** policy-controller wants a digest of every image, and by default also a policy. */
+/** policy-controller requires a digest for every image, and by default also a policy. */
 function restPlans(
   covered: readonly Coverage[],
   noMatch: string | undefined,

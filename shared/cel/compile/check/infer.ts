@@ -1,10 +1,10 @@
 import { CEL_MAX_TYPE_SIZE } from '../../../limits/cel.ts'
 import { DYN, isDyn, paramOf, sameType, type Type, withParams } from '../type.ts'
 
-/** CEL: comparisons of types while one expression is checked; the largest real policies need some thousands. */
+/** Type comparisons per expression. The largest real policies need a few thousand. */
 const CEL_MAX_TYPE_STEPS = 10_000_000
 
-/** Thrown when types grow past their bounds: the expression is refused. Never leaves the compiler. */
+/** Rejects an expression whose types grow too large. It never leaves the compiler. */
 export class TypeLimit extends Error {
   constructor() {
     super('expression is too complex: the types in it are too large')
@@ -34,7 +34,7 @@ export class Substitution {
     return base
   }
 
-  /** True when `from` can be used as `to`; binds type variables, or changes nothing when it is false. */
+  /** True if `from` can be used as `to`. Type variables are bound only on success. */
   assignable(from: Type, to: Type): boolean {
     const mark = this.#trail.length
     return this.#assign(from, to) || this.#undo(mark)
@@ -183,7 +183,7 @@ function isNullable(type: Type): boolean {
   }
 }
 
-/** A type with its local variables (index 0, 1, …) replaced by those of a substitution from `base` on. */
+/** Replaces local type variables (0, 1, …) with those of a substitution, from `base` on. */
 export function instantiate(type: Type, base: number): Type {
   if (!type.open) return type
   if (type.kind === 'param') return paramOf(`_var${base + type.index}`, base + type.index)

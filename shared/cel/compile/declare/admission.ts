@@ -1,6 +1,6 @@
 import type { TypeName } from '../../types.ts'
 
-/** Field tables of declared types: type name → field name → type. The field `*` stands for any other name. */
+/** Maps type name → field name → type. The field `*` stands for any other name. */
 export type ObjectTypes = Readonly<Record<string, Readonly<Record<string, TypeName>>>>
 
 const REQUEST: Readonly<Record<string, TypeName>> = {

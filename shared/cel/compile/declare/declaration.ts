@@ -1,6 +1,6 @@
 import type { TypeName } from '../../types.ts'
 
-/** One signature of a function. The id is cel-go's or the API server's own: the evaluator looks implementations up by it. */
+/** One signature. The evaluator finds its implementation by the id, which is upstream's. */
 export interface OverloadDeclaration {
   id: string
   /** Argument types, the receiver first. */

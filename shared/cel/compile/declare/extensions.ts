@@ -34,8 +34,8 @@ export const OPTIONAL_FUNCTIONS: readonly FunctionDeclaration[] = [
 ]
 
 /**
- * The string library at a version: 0 has the basic functions, 1 adds `format` and `strings.quote`, 2 gives `join` overloads
- * of their own, 3 adds `reverse`.
+ * The string library at a version: 0 has the basic functions, 1 adds `format` and `strings.quote`,
+ * 2 gives `join` overloads of their own, 3 adds `reverse`.
  */
 export function stringFunctions(version: number): readonly FunctionDeclaration[] {
   return [

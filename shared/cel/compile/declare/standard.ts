@@ -11,7 +11,7 @@ const NUMERIC = { int: 'int64', uint: 'uint64', double: 'double' } as const
 type Numeric = keyof typeof NUMERIC
 const NUMBERS: readonly Numeric[] = ['int', 'uint', 'double']
 
-/** The functions and operators every environment has. With `mixed`, numbers of different types compare. */
+/** Declares what every environment has. With `mixed`, different numeric types compare. */
 export function standardFunctions(mixed: boolean): readonly FunctionDeclaration[] {
   return [
     ...LOGIC,
@@ -105,7 +105,7 @@ const COLLECTIONS: readonly FunctionDeclaration[] = [
   ),
 ]
 
-/** A conversion function: its name is the result type, its overloads are named after the argument types. */
+/** Declares a conversion. It is named after its result, its overloads after their arguments. */
 function conversion(to: string, idName: string, from: Record<string, string>): FunctionDeclaration {
   const overloads = Object.entries(from).map(([type, name]) =>
     overload(`${name}_to_${idName}`, [type], to),

@@ -9,7 +9,7 @@ export class SyntaxDiagnostic extends Error {}
 /** Ends the whole parse. */
 export class Abort extends Error {}
 
-/** The rules whose nesting is bounded, as cel-go counts them: one level for each rule entered and not yet left. */
+/** The rules whose nesting is limited. As in cel-go, each open rule is one level. */
 type Rule = 'expr' | 'relation' | 'calc' | 'member'
 
 /** The tokens that an operand can start with. */
@@ -31,7 +31,7 @@ export const OPERAND_STARTS: readonly TokenKind[] = [
   'ident',
 ]
 
-/** What shows that a token was merely left out. */
+/** These tokens show that the expected one was merely omitted. */
 const FOLLOWERS: Partial<Record<TokenKind, readonly TokenKind[]>> = {
   ')': ['end'],
   ']': ['end'],
@@ -78,8 +78,8 @@ export class Cursor {
   }
 
   /**
-   * Consumes the next token; throws SyntaxFault if it is not of this kind. Like cel-go's parser, it
-   * says so if one token less or more would do.
+   * Consumes the next token; throws SyntaxDiagnostic if it is not of this kind. Like cel-go's
+   * parser, it says so if one token less or more would do.
    */
   expect(kind: TokenKind): Token {
     const token = this.skip(kind)
@@ -104,13 +104,16 @@ export class Cursor {
     this.issues.push(issueAt('parse', this.#source, offset, message))
   }
 
-  /** Reports the next token, as extraneous if one of `kinds` follows it, and throws SyntaxFault. */
+  /**
+   * Reports the next token, as extraneous if one of `kinds` follows it, and throws
+   * SyntaxDiagnostic.
+   */
   unexpected(expected: string, kinds: readonly TokenKind[] = []): never {
     const error = kinds.includes(this.kindAt(1)) ? 'extraneous' : 'mismatched'
     this.#fail(`${error} input '${this.#found}' expecting ${expected}`)
   }
 
-  /** Reports that no rule starts with `first` and the next token, and throws SyntaxFault. */
+  /** Reports that no rule starts with `first` and the next token, and throws SyntaxDiagnostic. */
   noAlternative(first: Token): never {
     const text = this.#source.slice(first.start, this.peek.end).slice(0, QUOTED_CHARS)
     this.#fail(`no viable alternative at input '${text.replaceAll('\n', '\\n')}'`)
@@ -141,8 +144,8 @@ export class Cursor {
   }
 
   /**
-   * Runs `read` with error recovery: on SyntaxFault, skips to the comma or bracket that ends the
-   * item and returns undefined. Rethrows if there is no such token.
+   * Runs `read` with error recovery: on SyntaxDiagnostic, skips to the comma or bracket that ends
+   * the item and returns undefined. Rethrows if there is no such token.
    */
   recovering<T>(read: () => T): T | undefined {
     const depths = { ...this.#depths }

@@ -73,7 +73,7 @@ const STRING_START = /[bB]?[rR]?(?=["'])/y
 
 const KEYWORDS: ReadonlySet<string> = new Set(['true', 'false', 'null', 'in'])
 
-/** A field as it is written after a dot, back-quoted where it must be; undefined when only brackets can reach it. */
+/** Spells a field for use after a dot, back-quoted if needed; undefined if it needs brackets. */
 export function spellField(name: string): string | undefined {
   if (/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) && !KEYWORDS.has(name)) return name
   return /^[A-Za-z0-9_.\-/ ]+$/.test(name) ? `\`${name}\`` : undefined
@@ -123,7 +123,7 @@ function wordOrString(source: string, start: number): Token {
   return prefixedString(source, start) ?? word
 }
 
-/** The string whose prefix starts here, such as `r'…'`; undefined when it is no prefix, or the string does not close. */
+/** Reads a prefixed string such as `r'…'`; undefined if there is none or it is not closed. */
 function prefixedString(source: string, start: number): Token | undefined {
   const prefix = matchAt(STRING_START, source, start)?.[0] ?? ''
   if (prefix === '') return undefined

@@ -34,7 +34,7 @@ export function stringLiteral(token: string): Literal {
   return text === undefined ? UNESCAPE_FAILED : { value: { string: wellFormed(text) } }
 }
 
-/** The bytes of `b'…'`: characters as UTF-8, `\xhh` and octal escapes as bytes; Unicode escapes are an error. */
+/** Decodes `b'…'`: text as UTF-8, `\xhh` and octal escapes as bytes. Unicode escapes fail. */
 export function bytesLiteral(token: string): Literal {
   const { body, raw } = unquote(token.slice(1))
   const bytes = raw ? utf8(wellFormed(body)) : unescapeBytes(body)

@@ -39,7 +39,9 @@ function receiverMacro(name: string, args: number | undefined, expand: Expand): 
   }
 }
 
-/** `has`, and `all exists exists_one existsOne map filter` with one variable: in every environment. */
+/**
+ * Every environment has `has` and the one-variable `all exists exists_one existsOne map filter`.
+ */
 export const STANDARD_MACROS: readonly Macro[] = [
   { name: 'has', receiver: false, args: 1, expand: (build, args) => has(build, nth(args, 0)) },
   receiverMacro('all', 2, (b, args, range) => all(b, range, [loopVar(nth(args, 0))], nth(args, 1))),
@@ -68,7 +70,7 @@ export const OPTIONAL_MACROS: readonly Macro[] = [
   receiverMacro('optFlatMap', 2, (b, args, target) => optionalMap(b, args, target, 'optFlatMap')),
 ]
 
-/** `all exists existsOne exists_one transformList transformMap transformMapEntry` with two variables. */
+/** The two-variable forms of `all`, `exists`, `existsOne` and the `transform…` macros. */
 export const TWO_VARIABLE_MACROS: readonly Macro[] = [
   receiverMacro('all', 3, (b, args, range) => all(b, range, loopVars(args), nth(args, 2))),
   receiverMacro('exists', 3, (b, args, range) => exists(b, range, loopVars(args), nth(args, 2))),
@@ -95,7 +97,7 @@ export const SORT_BY_MACROS: readonly Macro[] = [receiverMacro('sortBy', 2, sort
 /** `cel.bind`: with the bindings library. */
 export const BIND_MACROS: readonly Macro[] = [receiverMacro('bind', 3, bind)]
 
-/** `math.greatest least bitAnd bitOr bitXor`, which take any number of arguments: with the math library. */
+/** The math library's variadic `greatest`, `least`, `bitAnd`, `bitOr` and `bitXor`. */
 export const MATH_MACROS: readonly Macro[] = [
   receiverMacro('greatest', undefined, (b, args, target) => extremum(b, args, target, 'greatest')),
   receiverMacro('least', undefined, (b, args, target) => extremum(b, args, target, 'least')),

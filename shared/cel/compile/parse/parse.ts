@@ -26,8 +26,9 @@ export type ParseResult =
 export type MacroTable = ReadonlyMap<string, readonly Macro[]>
 
 /**
- * The syntax tree of an expression in cel-go's grammar, optional syntax and back-quoted fields included, or every error
- * found. Bounds: 100,000 code points, 250 levels of each nesting rule, 100,000 nodes.
+ * The syntax tree of an expression in cel-go's grammar, optional syntax and back-quoted fields
+ * included, or every error found. Bounds: 100,000 code points, 250 levels of each nesting rule,
+ * 100,000 nodes.
  */
 export function parse(source: string, macros: MacroTable): ParseResult {
   const tooLong = sizeIssue(source)

@@ -62,7 +62,7 @@ export function traversalCost(value: CelResult | undefined, known?: Map<CelValue
 
 const traversal: CallCost = (args) => traversalCost(args[0])
 
-/** A selector is parsed into one requirement for every two characters at most, and each is then checked. */
+/** A selector has at most one requirement per two characters, and each is checked. */
 const selector: CallCost = (args) => {
   const length = size(args, 1)
   return 10 + scaled(length, TRAVERSAL) + 50 * scaled(length, 0.5)
@@ -126,7 +126,7 @@ function hasFlatEquality(value: CelResult | undefined): boolean {
   )
 }
 
-/** For `a == b`; `a != b` never gets to the estimator of the API server and has the plain comparison cost. */
+/** Prices `a == b`. The API server's estimator never sees `a != b`, which costs the default. */
 function equalityCost(a: CelResult, b: CelResult): number {
   return hasFlatEquality(a) ? 1 : comparisonCost(a, b)
 }

@@ -33,7 +33,7 @@ const split = calling(
 )
 const join = calling((args, result) => scaled(size(args, 0) + 1, TRAVERSAL) + sizeOf(result))
 
-/** What cel-go's newest string library charges; the version the API server pins charges nothing of its own. */
+/** The costs of cel-go's newest string library. The API server's older version has none. */
 const STRINGS: Readonly<Record<string, CallCost>> = {
   string_char_at_int: charAt,
   string_index_of_string: search,

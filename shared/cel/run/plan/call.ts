@@ -46,7 +46,7 @@ export function candidatesOf(
 
 /**
  * The step of a library call, bound the way cel-go binds the function. A call without an
- * implementation throws a PlanFault if it was checked, and fails at run time if it was not.
+ * implementation throws a PlanError if it was checked, and fails at run time if it was not.
  */
 export function libraryCallStep(
   node: CallNode,

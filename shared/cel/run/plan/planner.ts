@@ -58,7 +58,7 @@ export interface PlanOptions {
    * any host functions.
    */
   implementations: Library
-  /** The container of a tree that was parsed but not checked: its names are looked up when the program runs. */
+  /** The container of an unchecked tree, whose names are resolved at run time. */
   container?: string
   /** Needed when the expression has a regular expression. */
   regex?: RegexEngine
@@ -240,7 +240,7 @@ export class Planner {
     return { kind: 'step', step }
   }
 
-  /** The loop of a standard macro, planned with its variables in scope; undefined for any other fold. */
+  /** Plans the loop of a standard macro; undefined for any other fold. */
   #macro(shape: MacroShape | undefined, loop: Loop, freeInit: boolean): Step | undefined {
     if (shape === undefined) return undefined
     if (shape.kind === 'all' || shape.kind === 'exists') {
@@ -384,7 +384,7 @@ export class Planner {
   }
 }
 
-/** Folds the conversion of a constant; throws a PlanFault if it fails. */
+/** Folds the conversion of a constant; throws a PlanError if it fails. */
 function foldConversion(step: Step): PlanNode {
   const value = constantOf(step)
   if (value instanceof CelError) throw new PlanError(value.message)
