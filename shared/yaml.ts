@@ -19,7 +19,7 @@ export function parseYaml(text: string): JsonValue[] {
     const { line, col } = lines.linePos(offset)
     return `${line}:${col}`
   }
-  const documents = syntaxOf(text, lines)
+  const documents = parseSyntax(text, lines)
   const problems = documents
     .flatMap(({ errors }) => errors)
     .map(({ pos, message }) => ({ path: at(pos[0]), message }))
@@ -47,7 +47,7 @@ export function parseJsonOrYaml(text: string): JsonValue[] {
   }
 }
 
-function syntaxOf(text: string, lines: LineCounter) {
+function parseSyntax(text: string, lines: LineCounter) {
   try {
     return parseNodes(text, lines)
   } catch (cause) {

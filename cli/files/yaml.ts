@@ -9,7 +9,7 @@ import {
 } from 'yaml'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_YAML_ALIASES } from '#shared/limits/inputs.ts'
-import { lookalikeErrors, lookalikesIn } from '#shared/yaml/lookalikes.ts'
+import { findLookalikes, lookalikeErrors } from '#shared/yaml/lookalikes.ts'
 import { indentingTabs } from '#shared/yaml/tabs.ts'
 import { countErrors } from './errors.ts'
 import { fileReason } from './file-reason.ts'
@@ -69,7 +69,7 @@ export async function readYaml(file: string): Promise<YamlFile> {
     return `${file}:${line}:${col}`
   }
   const placed = ({ offset, message }: YamlSyntaxError) => ({ path: at(offset), message })
-  const lookalikes = lookalikeErrors(text, lookalikesIn(text)).map(placed)
+  const lookalikes = lookalikeErrors(text, findLookalikes(text)).map(placed)
   const errors = yamlErrors(document, text).map(placed)
   if (errors.length > 0) throw configError(file, lookalikes.length > 0 ? lookalikes : errors)
   try {

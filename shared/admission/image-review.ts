@@ -36,8 +36,8 @@ export interface ImageReviewAnswer {
 export function parseImageReview(value: JsonValue): ImageReview {
   const reader = new Reader('ImageReview')
   const review = reader.object('(review)', value) ?? {}
-  const wanted = { apiVersion: IMAGE_REVIEW_API_VERSION, kind: 'ImageReview' }
-  for (const [key, expected] of Object.entries(wanted)) {
+  const required = { apiVersion: IMAGE_REVIEW_API_VERSION, kind: 'ImageReview' }
+  for (const [key, expected] of Object.entries(required)) {
     const found = getOwn(review, key)
     if (found !== expected) reader.addError(key, `must be "${expected}", is ${describe(found)}`)
   }

@@ -115,7 +115,7 @@ function toStatus(status: AdmissionStatus | undefined): AdmissionStatus {
   const code = status?.code ?? 0
   const causes = status?.details?.causes ?? []
   return {
-    ...(causes.length === 0 ? {} : { details: { causes: causesOf(causes) } }),
+    ...(causes.length === 0 ? {} : { details: { causes: toCauses(causes) } }),
     status: 'Failure',
     code: Number.isInteger(code) && code >= 400 && code <= 599 ? code : 400,
     reason: status?.reason || 'Forbidden',
@@ -126,7 +126,7 @@ function toStatus(status: AdmissionStatus | undefined): AdmissionStatus {
 type Causes = NonNullable<AdmissionStatus['details']>['causes']
 
 /** Keeps as many causes as fit, because all of them could exceed the response size limit. */
-function causesOf(causes: Causes): Causes {
+function toCauses(causes: Causes): Causes {
   return causes
     .slice(0, MAX_LISTED_ERRORS)
     .map((cause) => ({ ...cause, message: cut(cause.message, MAX_CAUSE_CHARS) }))

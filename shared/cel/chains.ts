@@ -1,5 +1,5 @@
 import type { Node } from './ast.ts'
-import { childrenOf } from './tree.ts'
+import { getChildren } from './tree.ts'
 
 /** One selection of a chain. */
 export interface ChainStep {
@@ -28,26 +28,26 @@ export interface Chain {
  * The maximal chains rooted at a variable, in source order. Chains of a loop variable that shadows
  * it are left out, and a chain that a macro has duplicated is listed once.
  */
-export function chainsOf(ast: Node, root: string): Chain[] {
+export function findChains(ast: Node, root: string): Chain[] {
   const found = new Map<string, Chain>()
   collect(ast, root, found)
   return [...found.values()].sort((a, b) => a.pos[0] - b.pos[0] || b.pos[1] - a.pos[1])
 }
 
-/** `chainsOf`, plus the chains written with a leading dot (`.object`), which escapes shadowing. */
-export function allChainsOf(ast: Node, root: string): Chain[] {
-  return [...chainsOf(ast, root), ...chainsOf(ast, `.${root}`)]
+/** `findChains`, plus the chains written with a leading dot (`.object`), which escapes shadowing. */
+export function findAllChains(ast: Node, root: string): Chain[] {
+  return [...findChains(ast, root), ...findChains(ast, `.${root}`)]
 }
 
 function collect(node: Node, root: string, found: Map<string, Chain>): void {
-  const chain = chainOf(node)
+  const chain = toChain(node)
   if (chain !== undefined) {
     if (chain.root === root) found.set(chain.pos.join(' '), chain)
-    for (const index of indicesOf(node)) collect(index, root, found)
+    for (const index of getIndices(node)) collect(index, root, found)
     return
   }
   if (node.k !== 'fold') {
-    for (const child of childrenOf(node)) collect(child, root, found)
+    for (const child of getChildren(node)) collect(child, root, found)
     return
   }
   collect(node.range, root, found)
@@ -61,10 +61,10 @@ function collect(node: Node, root: string, found: Map<string, Chain>): void {
 }
 
 /** The node as a chain; undefined when it is not rooted at an identifier. */
-function chainOf(node: Node): Chain | undefined {
+function toChain(node: Node): Chain | undefined {
   const steps: ChainStep[] = []
   let at = node
-  for (let link = linkOf(at); link !== undefined; link = linkOf(at)) {
+  for (let link = toLink(at); link !== undefined; link = toLink(at)) {
     steps.unshift({ ...link.step, pos: at.pos })
     at = link.operand
   }
@@ -73,7 +73,7 @@ function chainOf(node: Node): Chain | undefined {
   return { root: at.name, pos: node.pos, rootPos: at.pos, steps, test }
 }
 
-function linkOf(node: Node): { operand: Node; step: Omit<ChainStep, 'pos'> } | undefined {
+function toLink(node: Node): { operand: Node; step: Omit<ChainStep, 'pos'> } | undefined {
   if (node.k === 'select') {
     return { operand: node.operand, step: { key: node.field, optional: false, index: false } }
   }
@@ -83,20 +83,20 @@ function linkOf(node: Node): { operand: Node; step: Omit<ChainStep, 'pos'> } | u
   const optional = node.fn !== '_[_]'
   const index = node.fn !== '_?._'
   if (node.fn !== '_[_]' && node.fn !== '_[?_]' && node.fn !== '_?._') return undefined
-  return { operand, step: { key: keyOf(key), optional, index } }
+  return { operand, step: { key: getKey(key), optional, index } }
 }
 
-function keyOf(node: Node): string | undefined {
+function getKey(node: Node): string | undefined {
   if (node.k !== 'const') return undefined
   if ('string' in node.value) return node.value.string
   return 'int' in node.value ? node.value.int : undefined
 }
 
 /** The computed indices of a chain, which may contain further chains. */
-function indicesOf(node: Node): Node[] {
+function getIndices(node: Node): Node[] {
   const indices: Node[] = []
   let at = node
-  for (let link = linkOf(at); link !== undefined; link = linkOf(at)) {
+  for (let link = toLink(at); link !== undefined; link = toLink(at)) {
     const key = at.k === 'call' ? at.args[1] : undefined
     if (key !== undefined && key.k !== 'const') indices.push(key)
     at = link.operand

@@ -140,7 +140,7 @@ export class Builder {
 }
 
 /** The nodes directly under a node, in source order as far as there is one. */
-export function childrenOf(node: Node): readonly Node[] {
+export function getChildren(node: Node): readonly Node[] {
   switch (node.k) {
     case 'const':
     case 'ident':
@@ -163,7 +163,7 @@ export function childrenOf(node: Node): readonly Node[] {
 /** Nodes in a tree, counting no further than `limit + 1`. */
 export function countNodes(node: Node, limit: number): number {
   let count = 1
-  for (const child of childrenOf(node)) {
+  for (const child of getChildren(node)) {
     if (count > limit) return count
     count += countNodes(child, limit - count)
   }
@@ -183,6 +183,6 @@ export function walk(
   else if (node.k === 'call') {
     if (node.target !== undefined) walk(node.target, visit, ancestors)
     for (const arg of node.args) walk(arg, visit, ancestors)
-  } else for (const child of childrenOf(node)) walk(child, visit, ancestors)
+  } else for (const child of getChildren(node)) walk(child, visit, ancestors)
   ancestors.pop()
 }

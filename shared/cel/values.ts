@@ -180,7 +180,7 @@ export function isList(value: CelResult): value is CelList {
 }
 
 /** The elements of a list in one array; undefined when the value is no list. */
-export function elementsOf(value: CelResult): CelValue[] | undefined {
+export function getElements(value: CelResult): CelValue[] | undefined {
   if (Array.isArray(value)) return value
   return value instanceof Concat ? value.flat() : undefined
 }
@@ -379,13 +379,13 @@ function objectTypeName(value: CelResult): string {
 }
 
 /** cel-go's size for costs: code points, bytes, entries, an optional's content, or else 1. */
-export function sizeOf(value: CelResult): number {
+export function getSize(value: CelResult): number {
   if (typeof value === 'string') return runeCount(value)
   if (isList(value)) return value.length
   if (value instanceof CelMap) return value.size
   if (value instanceof Opaque) return value.size
   if (value instanceof Uint8Array) return value.length
-  if (value instanceof Optional) return value.value === undefined ? 1 : sizeOf(value.value)
+  if (value instanceof Optional) return value.value === undefined ? 1 : getSize(value.value)
   return isPlainMap(value) ? Object.keys(value).length : 1
 }
 

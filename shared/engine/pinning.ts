@@ -2,7 +2,7 @@ import { isEmptyReplicaSet } from '../admission/owner.ts'
 import { applyPatch } from '../admission/patch.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError } from '../errors.ts'
-import { podTemplateOf } from '../image/extract.ts'
+import { getPodTemplate } from '../image/extract.ts'
 import { pinPatches } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -54,7 +54,7 @@ export async function selectKeepingTags(
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
   if (run.call.pin === 'nothing') return policies
-  const isTemplate = run.call.pin === 'pods' && podTemplateOf(view.request) !== undefined
+  const isTemplate = run.call.pin === 'pods' && getPodTemplate(view.request) !== undefined
   return isTemplate ? selectJudgingPodImages(policies, view, run) : []
 }
 

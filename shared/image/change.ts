@@ -10,12 +10,12 @@ export function addedImages(
   before: readonly ExtractedImage[],
   after: readonly ExtractedImage[],
 ): ReadonlySet<string> {
-  const old = new Map(before.map((each) => [placeOf(each), each.image]))
-  const added = after.filter((each) => old.get(placeOf(each)) !== each.image)
+  const old = new Map(before.map((each) => [getPlace(each), each.image]))
+  const added = after.filter((each) => old.get(getPlace(each)) !== each.image)
   return new Set(added.map(({ image }) => image))
 }
 
-function placeOf({ extractor, container }: ExtractedImage): string {
+function getPlace({ extractor, container }: ExtractedImage): string {
   return `${extractor}/${container}`
 }
 
@@ -32,9 +32,9 @@ export function findOldText(
   let now: JsonValue | undefined = object
   for (const key of pointer.split('/').slice(1).map(unescapePointer)) {
     if (Array.isArray(old) && Array.isArray(now)) {
-      const name = nameOf(now[Number(key)])
-      const isSame: boolean = name === undefined || name === nameOf(old[Number(key)])
-      old = isSame ? old[Number(key)] : old.find((item) => nameOf(item) === name)
+      const name = getName(now[Number(key)])
+      const isSame: boolean = name === undefined || name === getName(old[Number(key)])
+      old = isSame ? old[Number(key)] : old.find((item) => getName(item) === name)
       now = now[Number(key)]
     } else if (isJsonObject(old) && isJsonObject(now)) {
       old = getOwn(old, key)
@@ -45,7 +45,7 @@ export function findOldText(
 }
 
 /** In some custom resources the name is the image itself, so a digest in it does not count. */
-function nameOf(item: JsonValue | undefined): string | undefined {
+function getName(item: JsonValue | undefined): string | undefined {
   const name = isJsonObject(item) ? getOwn(item, 'name') : undefined
   return typeof name === 'string' ? name.split('@sha256:')[0] : undefined
 }

@@ -98,7 +98,7 @@ export function hasPodTemplate(request: AdmissionRequest): boolean {
 }
 
 /** The Pod template of the request's object. Undefined for a Pod and for kinds without one. */
-export function podTemplateOf(request: AdmissionRequest): JsonObject | undefined {
+export function getPodTemplate(request: AdmissionRequest): JsonObject | undefined {
   const path = hasPodTemplate(request) ? podSpecPath(request) : undefined
   if (path === undefined || path === POD) return undefined
   let at: JsonValue | undefined = reviewedObject(request)
@@ -108,7 +108,7 @@ export function podTemplateOf(request: AdmissionRequest): JsonObject | undefined
 
 /** The kind takes precedence over the resource: a subresource may have a kind of its own. */
 function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
-  const byKind = podSpecOf(request.kind)
+  const byKind = getPodSpec(request.kind)
   if (byKind !== undefined || request.subResource !== undefined) return byKind
   const kind = kindOfResource(request)
   return kind === undefined ? undefined : POD_SPECS[kind]
@@ -126,7 +126,7 @@ function kindOfResource(request: AdmissionRequest): string | undefined {
   return Object.hasOwn(KIND_OF_RESOURCE, key) ? KIND_OF_RESOURCE[key] : undefined
 }
 
-function podSpecOf({ group, kind }: GroupVersionKind): readonly string[] | undefined {
+function getPodSpec({ group, kind }: GroupVersionKind): readonly string[] | undefined {
   const key = `${group}/${kind}`
   return Object.hasOwn(POD_SPECS, key) ? POD_SPECS[key] : undefined
 }
@@ -152,7 +152,7 @@ function descend(
   for (const [depth, key] of path.entries()) {
     const next = getOwn(at, key)
     if (!isJsonObject(next)) {
-      errors.push(fault(pointer(path.slice(0, depth + 1)), 'an object', next))
+      errors.push(typeError(pointer(path.slice(0, depth + 1)), 'an object', next))
       return undefined
     }
     at = next
@@ -170,7 +170,7 @@ function readList(
   if (list === undefined && extractor !== 'containers') return []
   const listPointer = `${pointer(path)}/${extractor}`
   if (!Array.isArray(list)) {
-    errors.push(fault(listPointer, 'a list', list))
+    errors.push(typeError(listPointer, 'a list', list))
     return []
   }
   const out: ExtractedImage[] = []
@@ -178,7 +178,7 @@ function readList(
     if (errors.length >= MAX_ERRORS) break
     const place = `${listPointer}/${index}`
     if (!isJsonObject(container)) {
-      errors.push(fault(place, 'an object', container))
+      errors.push(typeError(place, 'an object', container))
       continue
     }
     const image = getOwn(container, 'image')
@@ -191,7 +191,7 @@ function readList(
         pointer: imagePlace,
         image,
       })
-    } else errors.push(fault(imagePlace, 'an image reference', image))
+    } else errors.push(typeError(imagePlace, 'an image reference', image))
   }
   return out
 }
@@ -201,7 +201,7 @@ function pointer(path: readonly string[]): string {
   return `/${path.join('/')}`
 }
 
-function fault(path: string, expected: string, found: JsonValue | undefined): Diagnostic {
+function typeError(path: string, expected: string, found: JsonValue | undefined): Diagnostic {
   return { path, message: `must be ${expected}, is ${describe(found)}` }
 }
 

@@ -31,10 +31,10 @@ interface Pieces {
  * 'docker.io/library/nginx:latest', …]
  */
 export function spellings(text: string): string[] {
-  const pieces = piecesOf(text)
-  const versions = versionsOf(pieces)
+  const pieces = splitReference(text)
+  const versions = listVersions(pieces)
   const all = [text]
-  for (const name of namesOf(pieces)) {
+  for (const name of listNames(pieces)) {
     for (const version of versions) {
       const spelled = `${name}${version}`
       if (!all.includes(spelled)) all.push(spelled)
@@ -48,13 +48,13 @@ export function spellings(text: string): string[] {
  * default port, with and without the digest.
  */
 export function plainSpellings(text: string): string[] {
-  const { host, path, tag, digest } = piecesOf(text)
+  const { host, path, tag, digest } = splitReference(text)
   const name = host === '' ? path : `${plainHost(host)}/${path}`
   return [...new Set([text, `${name}${tag}${digest}`, `${name}${tag}`])]
 }
 
 /** Splits as container runtimes do: a first component with a capital is also a registry. */
-function piecesOf(text: string): Pieces {
+function splitReference(text: string): Pieces {
   const at = text.indexOf('@')
   const name = at < 0 ? text : text.slice(0, at)
   const digest = at < 0 ? '' : text.slice(at)
@@ -70,7 +70,7 @@ function piecesOf(text: string): Pieces {
     : { host: '', path: base, tag, digest }
 }
 
-function namesOf({ host, path }: Pieces): string[] {
+function listNames({ host, path }: Pieces): string[] {
   const plain = plainHost(host)
   if (host !== '' && !DOCKER_HUB.includes(plain)) {
     const hosts = new Set([host, plain, `${plain}${plain.includes(':') ? '' : DEFAULT_PORT}`])
@@ -83,7 +83,7 @@ function namesOf({ host, path }: Pieces): string[] {
   )
 }
 
-function versionsOf({ tag, digest }: Pieces): string[] {
+function listVersions({ tag, digest }: Pieces): string[] {
   const tags = tag === '' || tag === ':latest' ? ['', ':latest'] : [tag]
   return digest === '' ? tags : [`${tag}${digest}`, digest, ...tags]
 }

@@ -1,4 +1,4 @@
-import { allChainsOf } from '../cel/chains.ts'
+import { findAllChains } from '../cel/chains.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import type { CompiledException, CompiledPolicy } from './types.ts'
 
@@ -41,7 +41,7 @@ function readsCreator(expressions: Expressions): boolean {
   return expressions.some(
     ({ expression: { ast, source } }) =>
       source.includes('ownerReferences') ||
-      allChainsOf(ast, 'request').some(
+      findAllChains(ast, 'request').some(
         ({ steps: [first] }) => (first?.key ?? 'userInfo') === 'userInfo',
       ),
   )

@@ -8,7 +8,7 @@ import type { Activation } from '../cel/run/frame.ts'
 import type { Library } from '../cel/run/implementation.ts'
 import { type PlanOptions, planWith } from '../cel/run/plan/planner.ts'
 import type { Program } from '../cel/run/program.ts'
-import { childrenOf } from '../cel/tree.ts'
+import { getChildren } from '../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { attestorValues } from './attestor-values.ts'
@@ -84,7 +84,7 @@ function isWithin(library: Library, node: Node): boolean {
   const overloads = isFunction ? (node.overloads ?? ['']) : []
   return (
     overloads.every((id) => Object.hasOwn(library, id)) &&
-    childrenOf(node).every((child) => isWithin(library, child))
+    getChildren(node).every((child) => isWithin(library, child))
   )
 }
 

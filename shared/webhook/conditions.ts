@@ -1,4 +1,4 @@
-import { chainsOf } from '../cel/chains.ts'
+import { findChains } from '../cel/chains.ts'
 import { compile } from '../cel/compile/compile.ts'
 import { ADMISSION_VARIABLES } from '../cel/compile/declare/admission.ts'
 import { createEnvironment, type Environment } from '../cel/compile/environment.ts'
@@ -206,7 +206,7 @@ function readsNamespaceObject(source: string, environment: Environment): boolean
 }
 
 function readsResource({ ast }: CheckedExpression): boolean {
-  return chainsOf(ast, 'request').some(
+  return findChains(ast, 'request').some(
     ({ steps: [first] }) => (first?.key ?? 'resource') === 'resource',
   )
 }

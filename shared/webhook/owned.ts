@@ -1,5 +1,5 @@
 import type { Node } from '../cel/ast.ts'
-import { allChainsOf } from '../cel/chains.ts'
+import { findAllChains } from '../cel/chains.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../policy/controllers.ts'
 import { selectsObjects } from '../policy/update/affected.ts'
 import type { PolicySource } from './sources.ts'
@@ -81,7 +81,7 @@ function holdsForPods(ast: Node, isGenerated: boolean): boolean {
   if (holdsOnCreation(ast)) return true
   const common = isGenerated ? [...SHARED, ...FROM_TEMPLATE] : SHARED
   return ['object', 'oldObject', 'request', 'authorizer']
-    .flatMap((root) => allChainsOf(ast, root))
+    .flatMap((root) => findAllChains(ast, root))
     .map(({ root, steps }) => `${[root, ...steps.map(({ key }) => key)].join('.')}.`)
     .every((path) => common.some((start) => path.startsWith(start)))
 }

@@ -4,7 +4,7 @@ import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MIB } from '../limits/units.ts'
 import { readCommonYaml } from './common.ts'
 import { parseJsonNodes } from './json-text.ts'
-import { cutterOf, type TextPart } from './parts.ts'
+import { createCutter, type TextPart } from './parts.ts'
 import type { SourceNode } from './source-node.ts'
 import type { TextError } from './survey.ts'
 import { readUncommonYaml } from './uncommon.ts'
@@ -32,7 +32,7 @@ const REFUSED: readonly [RegExp, string][] = [
 
 /** Parses one document in bounded memory. Never throws, and no error quotes a value. */
 export function parsePart(part: TextPart): ParsedPart {
-  const excess = excessOf(part)
+  const excess = findExceededLimit(part)
   if (excess !== undefined) {
     const message = `the document is too large: more than ${excess}. Only a complete List may be larger`
     return { text: '', errors: [{ message, offset: 0 }] }
@@ -46,11 +46,11 @@ export function parsePart(part: TextPart): ParsedPart {
   return parseYamlPart(text.endsWith('\n') ? text : `${text}\n`)
 }
 
-function excessOf(part: TextPart): string | undefined {
+function findExceededLimit(part: TextPart): string | undefined {
   const { length } = part.text
   if (length <= MAX_DOCUMENT_LINES) return undefined
   if (length > MAX_DOCUMENT_CHARS) return `${MAX_DOCUMENT_CHARS / MIB} MiB`
-  const lines = cutterOf(part)(length, length).line - part.line
+  const lines = createCutter(part)(length, length).line - part.line
   return lines > MAX_DOCUMENT_LINES ? `${MAX_DOCUMENT_LINES} lines` : undefined
 }
 

@@ -1,6 +1,6 @@
 import { MAX_DOCUMENT_CHARS } from '../limits/inputs.ts'
 import { endOfJson } from './json-text.ts'
-import { cutterOf, endOfMatch, searchFrom, type TextPart } from './parts.ts'
+import { createCutter, endOfMatch, searchFrom, type TextPart } from './parts.ts'
 
 /**
  * A document cut around the entries of its `items`. The cuts are made without parsing. One that
@@ -35,7 +35,7 @@ function cutYamlList(document: TextPart): CutList | undefined {
   const afterDash = endOfMatch(text, DASH, first)
   if (afterDash === undefined) return undefined
   const end = searchFrom(text, NEXT_KEY, first) + 1
-  const cut = cutterOf(document)
+  const cut = createCutter(document)
   const [head, body, tail] = [cut(0, start), cut(start, end), cut(end, text.length)]
   if (!/^(?:$|\.\.\.|["']?\w+["']?:)/.test(tail.text)) return undefined
   const items = yamlItems(body, first - start, afterDash - first - 1)
@@ -44,7 +44,7 @@ function cutYamlList(document: TextPart): CutList | undefined {
 
 function* yamlItems(body: TextPart, first: number, indent: number): Generator<TextPart> {
   const { text } = body
-  const cut = cutterOf(body)
+  const cut = createCutter(body)
   const nextItem = new RegExp(`[\\r\\n] {${indent}}-(?![^ \\t\\r\\n])`, 'g')
   for (let start = 0, line = first; line < text.length; ) {
     const next = searchFrom(text, nextItem, line) + 1
@@ -88,7 +88,7 @@ function cutJsonList(document: TextPart): CutList | undefined {
   for (const range of jsonItems(text, start)) end = range.end
   if (endOfMatch(text, /\s*\]/y, end) === undefined) return undefined
   function* items(from: number) {
-    const cut = cutterOf(document)
+    const cut = createCutter(document)
     for (const range of jsonItems(text, from)) yield cut(range.start, range.end)
   }
   const rest = text.slice(0, start) + text.slice(end)

@@ -1,6 +1,6 @@
 import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../limits/review.ts'
-import { type LexedToken, type TextError, tokensOf } from './survey.ts'
+import { type LexedToken, lexTokens, type TextError } from './survey.ts'
 
 /** An invisible or look-alike character, as pasted from web pages and word processors. */
 export interface Lookalike extends TextError {
@@ -29,7 +29,7 @@ const PROSE = /^(message|annotations|description)$/
 const CEL_TEXT = /"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\/\/.*/g
 
 /** The lookalikes of a YAML text, broken or not, outside of comments and prose. */
-export function lookalikesIn(text: string): Lookalike[] {
+export function findLookalikes(text: string): Lookalike[] {
   if (text.search(ANY) < 0) return []
   const found: Lookalike[] = []
   for (const [token, keys] of withKeys(text)) {
@@ -53,7 +53,7 @@ export function lookalikeErrors(text: string, found: readonly Lookalike[]): Text
 }
 
 /** The text as it was meant. Every line keeps its number. */
-export function asMeant(text: string, found: readonly Lookalike[]): string {
+export function replaceLookalikes(text: string, found: readonly Lookalike[]): string {
   let meant = ''
   let from = 0
   for (const each of found) {
@@ -66,7 +66,7 @@ export function asMeant(text: string, found: readonly Lookalike[]): string {
 /** Names the first character of a name that cannot be seen, or is not what it looks like. */
 export function lookalikeInName(name: string): string | undefined {
   const [written] = name.match(ANY) ?? []
-  return written === undefined || FENCE.test(written) ? undefined : nameOf(written)
+  return written === undefined || FENCE.test(written) ? undefined : getName(written)
 }
 
 function lookalike(written: string, offset: number): Lookalike {
@@ -78,18 +78,18 @@ function lookalike(written: string, offset: number): Lookalike {
       message: 'a Markdown code fence is not YAML: remove this line',
     }
   }
-  const [, , meant = ''] = kindOf(written) ?? []
+  const [, , meant = ''] = getKind(written) ?? []
   const fix = meant === '' ? 'delete it' : `type ${meant === ' ' ? 'a plain space' : meant} instead`
-  return { written, offset, meant, message: `${nameOf(written)} stands here: ${fix}` }
+  return { written, offset, meant, message: `${getName(written)} stands here: ${fix}` }
 }
 
-function kindOf(character: string) {
+function getKind(character: string) {
   return KINDS.find(([pattern]) => pattern.test(character))
 }
 
-function nameOf(character: string): string {
+function getName(character: string): string {
   const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')
-  return `${kindOf(character)?.[1]} (U+${code})`
+  return `${getKind(character)?.[1]} (U+${code})`
 }
 
 function isApostrophe(source: string, at: number): boolean {
@@ -115,7 +115,7 @@ function* withKeys(text: string): Generator<[LexedToken, string[]]> {
   const keys: { name: string; column: number }[] = []
   let lineStart = 0
   let isInBlock = false
-  for (const token of tokensOf(text)) {
+  for (const token of lexTokens(text)) {
     const { type, source, offset, after } = token
     const column = offset - lineStart
     if (type === 'block-scalar-header') isInBlock = true

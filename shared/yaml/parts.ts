@@ -9,7 +9,7 @@ export interface TextPart {
 }
 
 /** Cuts parts out of a larger one, from front to back, so that lines are counted only once. */
-export function cutterOf(whole: TextPart): (start: number, end: number) => TextPart {
+export function createCutter(whole: TextPart): (start: number, end: number) => TextPart {
   const { text, syntax } = whole
   const lineEnd = /\r\n?|\n/g
   const advance = () => (lineEnd.test(text) ? lineEnd.lastIndex : Number.POSITIVE_INFINITY)

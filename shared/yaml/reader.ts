@@ -17,7 +17,7 @@ import {
 import type { JsonValue } from '../json.ts'
 import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/inputs.ts'
 import { doubleQuoted, ESCAPED_GAP } from './escapes.ts'
-import { jsonOf, NotJson, resolve } from './scalars.ts'
+import { NotJson, resolve, toJsonValue } from './scalars.ts'
 import { createListNode, createNode, type SourceNode, SourceNodeFields } from './source-node.ts'
 
 /** One thing that keeps a document from being JSON, and where. */
@@ -50,7 +50,7 @@ function mendEscapedGaps(document: Document, text: string): void {
 }
 
 /** Lists a document's syntax errors. Unknown `!!` tags are none: they are resolved here. */
-export function problemsOf(document: Document, text: string): YAMLError[] {
+export function getProblems(document: Document, text: string): YAMLError[] {
   return [...document.errors, ...document.warnings].filter(
     ({ code, pos }) => code !== 'TAG_RESOLVE_FAILED' || !text.startsWith('!!', pos[0]),
   )
@@ -71,7 +71,7 @@ export function readNodes(
 }
 
 /** Ends a document that has become too large. */
-class TooMuch extends NotJson {}
+class LimitError extends NotJson {}
 
 class Reader {
   readonly errors: YamlError[] = []
@@ -103,9 +103,9 @@ class Reader {
   #read(node: Node | null, depth: number): SourceNode {
     if (node === null) return createNode(null, 0, 0)
     if (++this.#values > this.#maxValues) {
-      throw new TooMuch(node, `more than ${this.#maxValues} values in one document`)
+      throw new LimitError(node, `more than ${this.#maxValues} values in one document`)
     }
-    if (depth > MAX_JSON_DEPTH) throw new TooMuch(node, `nested deeper than ${MAX_JSON_DEPTH}`)
+    if (depth > MAX_JSON_DEPTH) throw new LimitError(node, `nested deeper than ${MAX_JSON_DEPTH}`)
     const [start = 0, end = 0] = node.range ?? []
     if (isAlias(node)) {
       const anchored = this.#alias(node, depth)
@@ -120,7 +120,7 @@ class Reader {
 
   #scalar(node: Scalar): JsonValue {
     try {
-      return jsonOf(node, resolve(node))
+      return toJsonValue(node, resolve(node))
     } catch (thrown) {
       return this.#note(thrown)
     }
@@ -128,7 +128,7 @@ class Reader {
 
   #alias(alias: Alias, depth: number): SourceNode {
     if (++this.#aliases > MAX_YAML_ALIASES) {
-      throw new TooMuch(alias, `more than ${MAX_YAML_ALIASES} aliases expanded in one document`)
+      throw new LimitError(alias, `more than ${MAX_YAML_ALIASES} aliases expanded in one document`)
     }
     const target = alias.resolve(this.#document)
     if (target === undefined) {
@@ -137,7 +137,7 @@ class Reader {
       return createNode(this.#note(new NotJson(alias, message)), 0, 0)
     }
     if ((alias.range?.[0] ?? 0) < (target.range?.[1] ?? 0)) {
-      throw new TooMuch(alias, 'aliases form a cycle: this one is inside its own anchor')
+      throw new LimitError(alias, 'aliases form a cycle: this one is inside its own anchor')
     }
     return this.#read(target, depth + 1)
   }

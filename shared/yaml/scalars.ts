@@ -40,11 +40,11 @@ export function resolve(node: Scalar): Resolved {
 
 function tagged(node: Scalar, tag: string, value: Resolved): Resolved {
   if (tag === 'float' && typeof value === 'bigint') return Number(value)
-  if (kindOf(value) !== tag) throw new NotJson(node, `cannot decode ${kindOf(value)} as ${tag}`)
+  if (getKind(value) !== tag) throw new NotJson(node, `cannot decode ${getKind(value)} as ${tag}`)
   return value
 }
 
-function kindOf(value: Resolved): string {
+function getKind(value: Resolved): string {
   if (value === null) return 'null'
   switch (typeof value) {
     case 'bigint':
@@ -118,7 +118,7 @@ function toInteger(sign: string, digits: string): bigint {
 }
 
 /** Mimics a round trip through Go's JSON, which turns a whole float into an int. */
-export function jsonOf(node: Scalar, value: Resolved): JsonValue {
+export function toJsonValue(node: Scalar, value: Resolved): JsonValue {
   const json = toJson(value)
   if (json !== undefined) return json
   // Digits may be a secret, which `.inf` and `.nan` are not.

@@ -49,7 +49,7 @@ export class SourceNodeFields {
   }
 }
 
-export function childOf({ children }: SourceNode, step: string | number): SourceNode | undefined {
+export function getChild({ children }: SourceNode, step: string | number): SourceNode | undefined {
   if (Array.isArray(children)) return typeof step === 'number' ? children[step] : undefined
   return typeof step === 'string' ? children?.get(step) : undefined
 }
@@ -61,7 +61,7 @@ export function descend(
 ): { node: SourceNode; isFound: boolean } {
   let node = root
   for (const step of path) {
-    const child = childOf(node, step)
+    const child = getChild(node, step)
     if (child === undefined) return { node, isFound: false }
     node = child
   }

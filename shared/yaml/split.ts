@@ -1,5 +1,5 @@
 import { endOfJson } from './json-text.ts'
-import { cutterOf, endOfMatch, searchFrom, type TextPart } from './parts.ts'
+import { createCutter, endOfMatch, searchFrom, type TextPart } from './parts.ts'
 
 const SEPARATOR = /---(?<![^\r\n]---)/g
 /** A comment after the dashes stays with the next document, as does an invalid separator. */
@@ -13,7 +13,7 @@ const OBJECT_ON_NEW_LINE = /[\r\n]\{/g
  */
 export function* splitDocuments(written: string): Generator<TextPart> {
   const text = written.startsWith('\ufeff') ? written.slice(1) : written
-  const cut = cutterOf({ text, line: 1, column: 1, syntax: 'yaml' })
+  const cut = createCutter({ text, line: 1, column: 1, syntax: 'yaml' })
   let end = searchFrom(text, SEPARATOR, 0)
   if (text[searchFrom(text, VISIBLE, 0)] === '{') yield* splitJson(cut(0, end))
   else if (end > 0) yield cut(0, end)
@@ -33,7 +33,7 @@ function* splitJson(whole: TextPart): Generator<TextPart> {
     yield { ...whole, syntax: 'either' }
     return
   }
-  const cut = cutterOf({ ...whole, syntax: 'json' })
+  const cut = createCutter({ ...whole, syntax: 'json' })
   // Once counting brackets has failed, doing it again from each line would take quadratic time.
   let isCountable = true
   while (start < text.length) {

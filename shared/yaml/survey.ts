@@ -64,7 +64,7 @@ export function survey(text: string): number[] | TextError {
   const comments: number[] = []
   let count = 0
   let hasEnded = false
-  for (const token of tokensOf(text)) {
+  for (const token of lexTokens(text)) {
     const { type, source, offset } = token
     count += /^[,[\]{}]$/.test(source) ? PUNCTUATION_TOKENS : 1
     if (count > MAX_DOCUMENT_TOKENS) {
@@ -92,7 +92,7 @@ function isUnclosed({ type, source }: LexedToken): boolean {
   return !source.slice(1).replaceAll(escapes, '').endsWith(quote)
 }
 
-export function* tokensOf(text: string): Generator<LexedToken> {
+export function* lexTokens(text: string): Generator<LexedToken> {
   let offset = 0
   let depth = 0
   let previous = ''

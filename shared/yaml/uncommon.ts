@@ -1,8 +1,8 @@
 import type { ErrorCode, YAMLError } from 'yaml'
 import { MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../limits/review.ts'
-import { lookalikesIn } from './lookalikes.ts'
-import { parseNodes, problemsOf, readNodes } from './reader.ts'
+import { findLookalikes } from './lookalikes.ts'
+import { getProblems, parseNodes, readNodes } from './reader.ts'
 import { createNode, type SourceNode } from './source-node.ts'
 import { survey, TAB_INDENTATION, type TextError, UNRENDERED_TEMPLATE } from './survey.ts'
 
@@ -29,7 +29,7 @@ export function readUncommonYaml(
     const [document] = parseNodes(text)
     if (document === undefined) return { outline: createNode(null, 0, 0), comments }
     // Later syntax errors mostly follow from the first.
-    const [problem] = problemsOf(document, text)
+    const [problem] = getProblems(document, text)
     if (problem !== undefined) return { errors: [syntaxError(problem, text)] }
     const { outline, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
     if (errors.length === 0) return { outline, comments }
@@ -48,7 +48,7 @@ function syntaxError({ code, message, pos }: YAMLError, text: string): TextError
   const start = text.lastIndexOf('\n', offset - 1) + 1
   const line = text.slice(start, text.indexOf('\n', offset))
   if (HELM_ACTION.test(line)) return { message: UNRENDERED_TEMPLATE, offset }
-  const lookalike = lookalikesIn(text).find((each) => each.offset >= start)
+  const lookalike = findLookalikes(text).find((each) => each.offset >= start)
   if (lookalike !== undefined && lookalike.offset < start + line.length) {
     return { message: lookalike.message, offset: lookalike.offset }
   }

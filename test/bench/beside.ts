@@ -6,7 +6,7 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { type ColdStart, coldRun } from '#cli/commands/build/cold-start.ts'
-import { patchOf } from '#cli/commands/build/first-answer.ts'
+import { readPatch } from '#cli/commands/build/first-answer.ts'
 import { createReference, type Reference } from '#cli/commands/build/reference.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
@@ -100,7 +100,7 @@ async function buildReference(
     mutate,
     // A seal lasts two minutes, so each measurement gets a new one.
     async validate() {
-      const sealed = applyPatch(pod, patchOf((await coldRun(mutate)).result))
+      const sealed = applyPatch(pod, readPatch((await coldRun(mutate)).result))
       return { ...start('validate'), event: review('validate', sealed) }
     },
   }

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { noWorkerBecause } from '#cli/commands/build/functions.ts'
+import { explainMissingWorker } from '#cli/commands/build/functions.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { createApp } from '#functions/app.ts'
@@ -163,7 +163,7 @@ describe('a cluster with an authority of its own', () => {
 
   test('there is no Worker of it, and why', () => {
     expect(served.bundles).not.toHaveProperty('worker')
-    expect(noWorkerBecause(deployment)).toBe(
+    expect(explainMissingWorker(deployment)).toBe(
       'skipping the Worker: Workers only trust public CAs, but clusters[0].api.caFile is set',
     )
   })

@@ -10,14 +10,14 @@ import {
   INT,
   isDyn,
   isOptional,
-  listOf,
-  mapOf,
-  optionalOf,
-  paramOf,
   printType,
   STRING,
   TIMESTAMP,
   type Type,
+  toListType,
+  toMapType,
+  toOptionalType,
+  toParamType,
   UINT,
 } from '#shared/cel/compile/type.ts'
 import { literal, TYPE_NAMES } from '#test/generator/literals.ts'
@@ -75,13 +75,13 @@ export class ExpressionGenerator {
     const inner = () => this.#anyType(depth - 1)
     switch (random.below(5)) {
       case 0:
-        return mapOf(random.pick(KEYS), inner())
+        return toMapType(random.pick(KEYS), inner())
       case 1:
-        return optionalOf(inner())
+        return toOptionalType(inner())
       case 2:
         return DYN
       default:
-        return listOf(inner())
+        return toListType(inner())
     }
   }
 
@@ -165,7 +165,7 @@ export class ExpressionGenerator {
     const base = substitution.reserve(signature.variables)
     substitution.assignable(instantiate(signature.result, base), wanted)
     for (let i = 0; i < signature.variables; i++) {
-      const variable = paramOf('', base + i)
+      const variable = toParamType('', base + i)
       const known = substitution.apply(variable, false)
       // Bind the remaining type variables to key types, so that maps over them are well-formed.
       if (known.kind === 'param') substitution.assignable(this.#random.pick(KEYS), variable)
@@ -183,13 +183,13 @@ export class ExpressionGenerator {
     if (type.kind === 'list') return this.#listMacro(type, type.params[0] ?? DYN, depth)
     if (type.kind === 'map') {
       const [key = STRING, value = DYN] = type.params
-      const range = mapOf(key, random.pick(SCALARS))
+      const range = toMapType(key, random.pick(SCALARS))
       return this.#over(range, depth, 2, (vars, part) => ['transformMap', ...vars, part(value)])
     }
     if (isOptional(type)) {
       const [inner = DYN] = type.params
       const from = random.pick(SCALARS)
-      const range = this.#expression(optionalOf(from), depth)
+      const range = this.#expression(toOptionalType(from), depth)
       const name = `v${this.#locals.length}`
       const body = this.#within([{ name, type: from }], () => this.#expression(inner, depth))
       return `${range}.optMap(${name}, ${body})`
@@ -201,8 +201,8 @@ export class ExpressionGenerator {
     const random = this.#random
     if (random.chance(0.3)) return `has(${this.#selection()})`
     const range = random.chance(0.7)
-      ? listOf(random.pick(SCALARS))
-      : mapOf(random.pick(KEYS), random.pick(SCALARS))
+      ? toListType(random.pick(SCALARS))
+      : toMapType(random.pick(KEYS), random.pick(SCALARS))
     const name = random.pick(['all', 'exists', 'exists_one'])
     return this.#over(range, depth, random.chance(0.2) ? 2 : 1, (vars, part) => [
       name === 'exists_one' && vars.length === 2 ? 'existsOne' : name,
@@ -220,7 +220,7 @@ export class ExpressionGenerator {
 
   #listMacro(type: Type, element: Type, depth: number): string {
     const random = this.#random
-    const other = listOf(random.pick(SCALARS))
+    const other = toListType(random.pick(SCALARS))
     switch (random.below(5)) {
       case 0:
         return this.#over(other, depth, 2, (vars, part) => [

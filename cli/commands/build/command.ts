@@ -18,7 +18,7 @@ import { policyKey, policyKeys } from '#shared/policy/types.ts'
 import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
 import { coldStartMs } from './cold-start.ts'
-import { type BundleReport, bundleFunctions, noWorkerBecause } from './functions.ts'
+import { type BundleReport, bundleFunctions, explainMissingWorker } from './functions.ts'
 
 interface BuildCommandOptions {
   config: string
@@ -51,12 +51,12 @@ export function buildCommand(cli: Cli): Command {
 async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const { cluster, config, pinKeys } = options
   const { deployment: read, policies, warnings } = await readDeployment(config)
-  const wanted = cluster === undefined ? read : await onlyClusters(read, cluster, config)
-  const deployment = pinKeys ? await withKeys(io, wanted) : wanted
+  const selected = cluster === undefined ? read : await selectClusters(read, cluster, config)
+  const deployment = pinKeys ? await withKeys(io, selected) : selected
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   const placeholders = placeholderNotes(deployment.config)
   if (placeholders.length > 0) io.err(`notes on ${config}:\n${listErrors(placeholders)}`)
-  const withoutWorker = noWorkerBecause(deployment)
+  const withoutWorker = explainMissingWorker(deployment)
   if (withoutWorker !== undefined) io.err(`${withoutWorker}\n`)
   if (deployment.config.policyBundle?.source.kind === 'r2') io.err(`${R2_NOTE}\n`)
   const reports = await writeBundles(deployment, options.out)
@@ -203,7 +203,7 @@ Examples:
  * Restricts a deployment to these clusters, dropping the tokens, policies and settings of all
  * others. Throws `CommandError` listing every unknown name.
  */
-async function onlyClusters(
+async function selectClusters(
   { config, policies }: Deployment,
   names: readonly string[],
   configFile: string,

@@ -26,7 +26,7 @@ interface Review {
 export async function measureFirstAnswers(
   names: readonly BundleName[],
 ): Promise<Partial<Record<BundleName, number>>> {
-  const wanted = names.filter((name) => name !== 'worker')
+  const lambdas = names.filter((name) => name !== 'worker')
   const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-reference-'))
   const registry = await startRegistry()
   try {
@@ -34,21 +34,21 @@ export async function measureFirstAnswers(
     await bundleFunctions({
       deployment,
       outDir,
-      names: [...new Set(['lambda/mutate', ...wanted] as const)],
+      names: [...new Set(['lambda/mutate', ...lambdas] as const)],
     })
     const start = (name: LambdaName) => ({ entry: path.join(outDir, name, 'index.mjs'), env })
     const mutate = { ...start('lambda/mutate'), event: review('mutate', pod) }
     const starts: Record<LambdaName, () => Promise<ColdStart>> = {
       'lambda/mutate': async () => mutate,
       'lambda/validate': async () => {
-        const sealed = applyPatch(pod, patchOf((await coldRun(mutate)).result))
+        const sealed = applyPatch(pod, readPatch((await coldRun(mutate)).result))
         return { ...start('lambda/validate'), event: review('validate', sealed) }
       },
       'lambda/image-review': async () => ({ ...start('lambda/image-review'), event: imageReview }),
     }
     const measured: Partial<Record<BundleName, number>> = {}
-    for (const name of wanted) {
-      const check = name === 'lambda/mutate' ? patchOf : admission
+    for (const name of lambdas) {
+      const check = name === 'lambda/mutate' ? readPatch : assertAdmitted
       measured[name] = await coldStartMs(await starts[name](), BUDGETS[name].firstAnswerMs, check)
     }
     return measured
@@ -59,14 +59,14 @@ export async function measureFirstAnswers(
 }
 
 /** Throws unless the answer admits without a warning: a quick failure must not pass for speed. */
-function admission(result: HttpResult | undefined): Review {
+function assertAdmitted(result: HttpResult | undefined): Review {
   const review: Review = result?.statusCode === 200 ? JSON.parse(result.body) : {}
   if ((review.response ?? review.status)?.allowed && !review.response?.warnings) return review
   throw new TypeError(`the reference Pod was not admitted: ${result?.body}`)
 }
 
-export function patchOf(result: HttpResult | undefined): JsonPatchOperation[] {
-  const patch = admission(result).response?.patch
+export function readPatch(result: HttpResult | undefined): JsonPatchOperation[] {
+  const patch = assertAdmitted(result).response?.patch
   if (patch === undefined) throw new TypeError('the reference Pod was not pinned')
   return JSON.parse(Buffer.from(patch, 'base64').toString())
 }

@@ -3,7 +3,7 @@ import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild'
 import { packageRoot } from '#cli/common/package.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { assertReplaceable, type NewBundle, removeBundle, replaceBundles } from './folders.ts'
-import { mergeEagerChunks, startFiles } from './merge-chunks.ts'
+import { findStartFiles, mergeEagerChunks } from './merge-chunks.ts'
 
 /** The function bundles: a Lambda per phase, one for image reviews, and a Worker serving all. */
 export type BundleName = 'lambda/mutate' | 'lambda/validate' | 'lambda/image-review' | 'worker'
@@ -57,7 +57,7 @@ const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {
 const ROOT = packageRoot()
 
 /** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
-export function noWorkerBecause({ config }: Deployment): string | undefined {
+export function explainMissingWorker({ config }: Deployment): string | undefined {
   const index = config.clusters.findIndex(({ api }) => api?.ca !== undefined)
   return index < 0
     ? undefined
@@ -73,12 +73,12 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   const { deployment, outDir, names = BUNDLE_NAMES } = options
   const reviewsImages = deployment.config.clusters.some((each) => each.imageReview !== undefined)
   const unmade: BundleName[] = [
-    ...(noWorkerBecause(deployment) === undefined ? [] : (['worker'] as const)),
+    ...(explainMissingWorker(deployment) === undefined ? [] : (['worker'] as const)),
     ...(reviewsImages ? [] : (['lambda/image-review'] as const)),
   ]
-  const wanted = names.filter((name) => !unmade.includes(name))
-  for (const name of wanted) await assertReplaceable(path.resolve(outDir, name))
-  const made = await Promise.all(wanted.map((name) => bundle(name, options)))
+  const selected = names.filter((name) => !unmade.includes(name))
+  for (const name of selected) await assertReplaceable(path.resolve(outDir, name))
+  const made = await Promise.all(selected.map((name) => bundle(name, options)))
   await replaceBundles(made)
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
   return made.map(({ report }) => report)
@@ -119,7 +119,7 @@ async function bundle(
     report: {
       name,
       entry: path.join(outdir, 'index.mjs'),
-      ...sizesOf(files, metafile, AHEAD[name]),
+      ...measureSizes(files, metafile, AHEAD[name]),
       ...(deployment.config.policyBundle !== undefined && { forAnyPolicy: true as const }),
     },
   }
@@ -185,7 +185,7 @@ const DEPLOYMENT_MODULE = 'countersign:deployment'
 const AWS_SDK = /node_modules\/@(?:aws|aws-sdk|smithy)\//
 
 /** Measures a function bundle. A merged chunk is included in the file it was merged into. */
-function sizesOf(
+function measureSizes(
   files: NewBundle['files'],
   { outputs }: Metafile,
   ahead: readonly string[],
@@ -202,8 +202,8 @@ function sizesOf(
     .reduce((sum, [file, { bytesInOutput }]) => sum + (AWS_SDK.test(file) ? bytesInOutput : 0), 0)
   // esbuild also writes the chunks of imports in dead code, and they are uploaded like the others.
   const totalBytes = bytesOf(Object.keys(outputs).filter((file) => file.endsWith('.mjs')))
-  const eager = startFiles(outputs, [])
-  const start = startFiles(outputs, ahead)
+  const eager = findStartFiles(outputs, [])
+  const start = findStartFiles(outputs, ahead)
   const aheadBytes = [...start]
     .filter((file) => !eager.has(file))
     .flatMap((file) => Object.values(outputs[file]?.inputs ?? {}))

@@ -37,17 +37,17 @@ export async function mergeEagerChunks(
   { banner, build, ahead }: MergeOptions,
 ): Promise<readonly { path: string; contents: Uint8Array | string }[]> {
   const paths = new Map(Object.keys(outputs).map((file) => [path.basename(file), file]))
-  const eager = [...startFiles(outputs, ahead)]
+  const eager = [...findStartFiles(outputs, ahead)]
     .map((file) => path.basename(file))
     .filter((name) => name !== ENTRY)
   const modules = eager.filter((name) => outputs[paths.get(name) ?? '']?.entryPoint !== undefined)
   const merged = eager.find((name) => !modules.includes(name))
-  const atHand = (whole: string, name: string) =>
+  const inlineImport = (whole: string, name: string) =>
     modules.includes(name) ? `Promise.resolve(${MODULES}[${modules.indexOf(name)}])` : whole
   const code = new Map(
     files.map((file) => [
       path.basename(file.path),
-      file.text.replace(banner, '').replace(LAZY_IMPORT, atHand),
+      file.text.replace(banner, '').replace(LAZY_IMPORT, inlineImport),
     ]),
   )
   // Short aliases: there are hundreds of exports, and the minifier does not rename them.
@@ -70,13 +70,13 @@ export async function mergeEagerChunks(
     const name = path.basename(file.path)
     if (!name.endsWith('.mjs')) return file
     if (name !== merged && aliases.has(name)) return []
-    const rest = name === merged ? all : redirected(code.get(name) ?? '', aliases, merged)
+    const rest = name === merged ? all : redirectImports(code.get(name) ?? '', aliases, merged)
     return { path: file.path, contents: banner + rest }
   })
 }
 
 /** The entry, the modules of `ahead`, and all that these import statically. */
-export function startFiles(
+export function findStartFiles(
   outputs: Metafile['outputs'],
   ahead: readonly string[],
 ): ReadonlySet<string> {
@@ -84,14 +84,14 @@ export function startFiles(
   const others = Object.keys(outputs).filter((file) =>
     ahead.includes(outputs[file]?.entryPoint ?? ''),
   )
-  return reachedFrom([...entry, ...others], outputs, (kind) => kind !== 'dynamic-import')
+  return findReachable([...entry, ...others], outputs, (kind) => kind !== 'dynamic-import')
 }
 
 /** By chunk and export, the name under which the merged chunk exports it. */
 type Aliases = ReadonlyMap<string, ReadonlyMap<string, string>>
 
 /** The code, importing from the merged chunk what it imported from those that were merged. */
-function redirected(code: string, aliases: Aliases, merged: string | undefined): string {
+function redirectImports(code: string, aliases: Aliases, merged: string | undefined): string {
   const names = code.includes(`${MODULES}[`) ? [MODULES] : []
   const rest = code.replace(IMPORT, (whole, list: string | undefined, from: string) => {
     const ofChunk = aliases.get(from)
@@ -107,7 +107,7 @@ function redirected(code: string, aliases: Aliases, merged: string | undefined):
 }
 
 /** The outputs reachable from `start` through imports that `follow` accepts, including `start`. */
-function reachedFrom(
+function findReachable(
   start: readonly string[],
   outputs: Metafile['outputs'],
   follow: (kind: string, file: string) => boolean,

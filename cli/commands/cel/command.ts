@@ -4,7 +4,7 @@ import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { type Line, linesOf } from '#cli/common/lines.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { formatIssues } from '#shared/cel/compile/compile.ts'
-import { valueText } from '#shared/cel/library/value-text.ts'
+import { formatValue } from '#shared/cel/library/value-text.ts'
 import type { Issue, Profile } from '#shared/cel/types.ts'
 import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
@@ -18,7 +18,7 @@ import {
   PROFILES,
   toCelRequest,
 } from './request.ts'
-import { type CelAnswer, type CelRecord, CelSession } from './session.ts'
+import { type CelEvaluation, type CelRecord, CelSession } from './session.ts'
 
 interface CelOptions {
   object?: string
@@ -61,23 +61,23 @@ function collect(value: string, before: readonly string[]): string[] {
 }
 
 async function run(io: Io, expression: string | undefined, options: CelOptions): Promise<ExitCode> {
-  const minor = options.kubernetes === undefined ? {} : { minor: minorOf(options.kubernetes) }
-  const files = filesOf(options)
+  const minor = options.kubernetes === undefined ? {} : { minor: readMinor(options.kubernetes) }
+  const files = listInputFiles(options)
   if (expression === undefined) {
     rejectUnusedOptions(options, files)
     const session = await CelSession.open({ now: Date.now, ...minor })
-    return answerLines(io, session, options.profile)
+    return evaluateLines(io, session, options.profile)
   }
-  const request = await requestOf(io, expression, options, files)
+  const request = await createRequest(io, expression, options, files)
   const session = await CelSession.open({ now: Date.now, ...minor })
   const answer = session.run(request)
-  print(io, options.output, dataOf(answer), () => answerText(io, expression, answer))
+  print(io, options.output, toData(answer), () => formatResult(io, expression, answer))
   return answer.record.phase === 'ok' && answer.variables.length === 0 ? 0 : 1
 }
 
 type Files = readonly { name: InputName; file: string }[]
 
-function filesOf(options: CelOptions): Files {
+function listInputFiles(options: CelOptions): Files {
   const { object, oldObject, request, params, namespaceObject } = options
   const given = { object, oldObject, request, params, namespaceObject }
   // The names of the options are those of the inputs.
@@ -96,7 +96,7 @@ function rejectUnusedOptions({ output, ...options }: CelOptions, files: Files): 
   }
 }
 
-async function requestOf(
+async function createRequest(
   io: Io,
   expr: string,
   { profile, kubernetes, var: texts }: CelOptions,
@@ -105,9 +105,9 @@ async function requestOf(
   if (kubernetes !== undefined && profile !== 'kubernetes') {
     throw invalid('--kubernetes requires --profile kubernetes')
   }
-  const variables = texts.map(variableOf)
+  const variables = texts.map(parseVariable)
   if (profile !== 'spec') {
-    const input = files.length === 0 ? {} : { input: await inputOf(io, files) }
+    const input = files.length === 0 ? {} : { input: await readInput(io, files) }
     return { profile, expr, variables, ...input }
   }
   if (files.length > 0 || variables.length > 0) {
@@ -119,7 +119,7 @@ async function requestOf(
   return { profile, expr, ...nothing, disableCheck: false, checkOnly: false }
 }
 
-async function inputOf(io: Io, files: Files): Promise<Input> {
+async function readInput(io: Io, files: Files): Promise<Input> {
   if (files.filter(({ file }) => file === '-').length > 1) {
     throw invalid('only one input can be read from standard input')
   }
@@ -128,22 +128,22 @@ async function inputOf(io: Io, files: Files): Promise<Input> {
   return input
 }
 
-function variableOf(text: string): PolicyVariable {
+function parseVariable(text: string): PolicyVariable {
   const match = /^\s*([A-Za-z_]\w*)\s*=(.*)$/s.exec(text)
   if (match === null) throw invalid(`--var: expected name=expression, got ${JSON.stringify(text)}`)
   const [, name = '', expr = ''] = match
   return { name, expr }
 }
 
-function minorOf(version: string): number {
+function readMinor(version: string): number {
   const minor = /^v?1\.(\d{1,3})$/.exec(version)?.[1]
   if (minor === undefined) throw invalid(`--kubernetes: expected a version such as 1.33`)
   return Number(minor)
 }
 
 /** The JSON or YAML output: the record, plus any compile issues in structured form. */
-function dataOf({ record, issues, variables }: CelAnswer): unknown {
-  const placed = (all: CelAnswer['issues']) =>
+function toData({ record, issues, variables }: CelEvaluation): unknown {
+  const placed = (all: CelEvaluation['issues']) =>
     all.map(({ line, column, offset, message }) => ({ line, column, offset, message }))
   return {
     ...record,
@@ -194,7 +194,7 @@ Examples:
 `
 
 /** Formats a result for `--output text`: the value or the errors, then type and cost. */
-function answerText(io: Io, expression: string, answer: CelAnswer): string {
+function formatResult(io: Io, expression: string, answer: CelEvaluation): string {
   const { record, variables } = answer
   const lines = variables.flatMap(({ name, source, error, issues }) => [
     io.colors.bold(`variables.${name}`),
@@ -210,8 +210,12 @@ function answerText(io: Io, expression: string, answer: CelAnswer): string {
   return `${lines.join('\n')}\n`
 }
 
-function resultText(io: Io, expression: string, { record, issues, variables }: CelAnswer): string {
-  if (record.value !== undefined) return io.colors.bold(valueText(record.value))
+function resultText(
+  io: Io,
+  expression: string,
+  { record, issues, variables }: CelEvaluation,
+): string {
+  if (record.value !== undefined) return io.colors.bold(formatValue(record.value))
   // The variable's own errors are already printed above.
   const named = variables.some(({ error }) => record.error?.endsWith(error))
   const error = named ? 'a variable it uses cannot be compiled' : (record.error ?? '')
@@ -237,7 +241,7 @@ const BATCH_CHARS = 64 * 1024
  * malformed line yields a record with phase `input` and does not stop the run, but makes the exit
  * code 2; an expression that merely fails does not.
  */
-async function answerLines(io: Io, session: CelSession, profile: Profile): Promise<ExitCode> {
+async function evaluateLines(io: Io, session: CelSession, profile: Profile): Promise<ExitCode> {
   let bad = 0
   let count = 0
   for await (const lines of linesOf(io.input, CEL_MAX_LINE_BYTES)) {

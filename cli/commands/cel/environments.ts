@@ -86,11 +86,11 @@ export function specEnvironment({
     profile: 'spec',
     container,
     variables: {},
-    declare: functions.map(declarationOf),
+    declare: functions.map(toDeclaration),
   })
 }
 
-function declarationOf({ name, overloads }: SpecFunction): FunctionDeclaration {
+function toDeclaration({ name, overloads }: SpecFunction): FunctionDeclaration {
   return fn(
     name,
     ...overloads.map(({ id, params, result, method }) =>
@@ -111,7 +111,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
 }
 
 /** A synchronous host that does no I/O. */
-export function localHost(now: () => number): Host {
+export function createLocalHost(now: () => number): Host {
   return ({ name, args }: HostCall): HostAnswer => {
     const answer = Object.hasOwn(ANSWERS, name) ? ANSWERS[name] : undefined
     if (answer === undefined)
@@ -120,12 +120,12 @@ export function localHost(now: () => number): Host {
       return { kind: 'value', value: answer(args[0], now) }
     } catch (thrown) {
       // Malformed input becomes a CEL error value, and evaluation continues.
-      return { kind: 'error', message: `${name}: ${reasonOf(thrown)}` }
+      return { kind: 'error', message: `${name}: ${describeError(thrown)}` }
     }
   }
 }
 
-function reasonOf(thrown: unknown): string {
+function describeError(thrown: unknown): string {
   return thrown instanceof AdmissionError || thrown instanceof Error
     ? thrown.message
     : String(thrown)
@@ -138,9 +138,9 @@ function unpacked(data: string): string {
 }
 
 /** The CEL variable `images`: the Pod template's images, from `object` or else `oldObject`. */
-export function imagesIn({ object, oldObject }: Input): CelResult {
+export function findImages({ object, oldObject }: Input): CelResult {
   try {
-    const { map } = extractImages(requestAbout(objectOf(object), objectOf(oldObject)))
+    const { map } = extractImages(requestAbout(toObject(object), toObject(oldObject)))
     return Object.fromEntries(Object.entries(map).map(([name, images]) => [name, [...images]]))
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return new CelError(thrown.message)
@@ -148,17 +148,17 @@ export function imagesIn({ object, oldObject }: Input): CelResult {
   }
 }
 
-function objectOf(value: JsonValue | undefined): JsonObject | null {
+function toObject(value: JsonValue | undefined): JsonObject | null {
   return isJsonObject(value) ? value : null
 }
 
 /** A minimal AdmissionRequest for image extraction, with the kind taken from the object. */
 function requestAbout(object: JsonObject | null, oldObject: JsonObject | null): AdmissionRequest {
   const either = object ?? oldObject ?? {}
-  const [version = '', group = ''] = textOf(either, 'apiVersion').split('/').reverse()
+  const [version = '', group = ''] = toText(either, 'apiVersion').split('/').reverse()
   return {
     uid: '',
-    kind: { group, version, kind: textOf(either, 'kind') },
+    kind: { group, version, kind: toText(either, 'kind') },
     resource: { group, version, resource: '' },
     operation: object === null ? 'DELETE' : 'CREATE',
     userInfo: {},
@@ -168,7 +168,7 @@ function requestAbout(object: JsonObject | null, oldObject: JsonObject | null): 
   }
 }
 
-function textOf(object: JsonObject, key: string): string {
+function toText(object: JsonObject, key: string): string {
   const value = getOwn(object, key)
   return typeof value === 'string' ? value : ''
 }

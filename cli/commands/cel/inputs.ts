@@ -17,7 +17,7 @@ export async function readObject(io: Io, file: string): Promise<JsonValue> {
   const text = isStdin
     ? await readAll(io)
     : (await readText(file, 'YAML_INVALID', MAX_BODY_BYTES)).text
-  const [object, ...more] = documentsOf(text, name)
+  const [object, ...more] = parseDocuments(text, name)
   if (more.length > 0) {
     throw new AdmissionError('YAML_INVALID', `${name} has ${1 + more.length} documents, not one`)
   }
@@ -26,7 +26,7 @@ export async function readObject(io: Io, file: string): Promise<JsonValue> {
   return object
 }
 
-function documentsOf(text: string, name: string): JsonValue[] {
+function parseDocuments(text: string, name: string): JsonValue[] {
   try {
     return parseJsonOrYaml(text)
   } catch (thrown) {

@@ -5,7 +5,7 @@ import type { Environment } from '#shared/cel/compile/environment.ts'
 import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
-import { releasePlan } from '#shared/cel/release/plan.ts'
+import { createReleasePlanner } from '#shared/cel/release/plan.ts'
 import type { Activation } from '#shared/cel/run/frame.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { Program, RunResult } from '#shared/cel/run/program.ts'
@@ -21,11 +21,11 @@ import type {
 import { AdmissionError } from '#shared/errors.ts'
 import { CEL_KEPT_CHARS, CEL_KEPT_PROGRAMS } from '#shared/limits/cel.ts'
 import {
-  imagesIn,
+  createLocalHost,
+  findImages,
   kubernetesEnvironment,
   kyvernoEnvironment,
   LIBRARIES,
-  localHost,
   specEnvironment,
 } from './environments.ts'
 import {
@@ -49,7 +49,7 @@ export interface CelRecord {
 }
 
 /** A record with its compile issues in structured form. */
-export interface CelAnswer {
+export interface CelEvaluation {
   record: CelRecord
   issues: readonly Issue[]
   /** Policy variables that failed to compile. */
@@ -80,7 +80,7 @@ type Compiled =
 interface PolicyScope {
   environment: Environment
   programs: readonly NamedProgram[]
-  faulty: CelAnswer['variables']
+  invalidVariables: CelEvaluation['variables']
 }
 
 /** Evaluates expressions, caching compiled programs so that a repeated one is only run. */
@@ -88,7 +88,7 @@ export class CelSession {
   readonly #regex: RegexEngine
   readonly #host: Host
   readonly #minor: number | undefined
-  readonly #releasePlan: ReturnType<typeof releasePlan> | undefined
+  readonly #releasePlan: ReturnType<typeof createReleasePlanner> | undefined
   readonly #environments = new Map<Profile, Environment>()
   readonly #compiled = new Cache<Compiled>(CEL_KEPT_PROGRAMS)
   readonly #scopes = new Cache<PolicyScope>(CEL_KEPT_PROGRAMS)
@@ -96,12 +96,15 @@ export class CelSession {
 
   private constructor(regex: RegexEngine, { now, minor }: CelSessionOptions) {
     this.#regex = regex
-    this.#host = localHost(now)
+    this.#host = createLocalHost(now)
     this.#minor = minor
     if (minor === undefined) return
     // Fail on an unsupported version now rather than at the first expression.
     this.#environment('kubernetes')
-    this.#releasePlan = releasePlan(minor, { implementations: LIBRARIES.kubernetes, regex })
+    this.#releasePlan = createReleasePlanner(minor, {
+      implementations: LIBRARIES.kubernetes,
+      regex,
+    })
   }
 
   /** Creates a session; asynchronous because any expression may need the regex engine. */
@@ -110,44 +113,44 @@ export class CelSession {
   }
 
   /** Evaluates a request. Throws `CEL_CHECK` for an invalid declared type or Kubernetes version. */
-  run(request: CelRequest): CelAnswer {
+  run(request: CelRequest): CelEvaluation {
     return request.profile === 'spec' ? this.#runSpec(request) : this.#runPolicy(request)
   }
 
   // --- admission policies
 
-  #runPolicy(request: PolicyRequest): CelAnswer {
+  #runPolicy(request: PolicyRequest): CelEvaluation {
     const { profile, expr, variables, input } = request
     const key = JSON.stringify([profile, variables])
     const scope = cached(this.#scopes, key, () => this.#scope(request))
     const compiled = cached(this.#compiled, JSON.stringify([key, expr]), () =>
       this.#compile(profile, compile(expr, scope.environment), expr),
     )
-    if ('record' in compiled) return { ...compiled, variables: scope.faulty }
-    const activation = activationOf(profile, input)
+    if ('record' in compiled) return { ...compiled, variables: scope.invalidVariables }
+    const activation = createActivation(profile, input)
     const options = { host: this.#host }
     if (variables.length === 0) {
-      return answerOf(compiled.type, compiled.program.evaluate(activation, options), {})
+      return toEvaluation(compiled.type, compiled.program.evaluate(activation, options), {})
     }
     const values = new Variables(scope.programs, activation)
     const outcome = compiled.program.evaluate({ ...activation, variables: values }, options)
-    const answer = answerOf(compiled.type, outcome, { varCost: values.cost })
-    return { ...answer, variables: scope.faulty }
+    const answer = toEvaluation(compiled.type, outcome, { varCost: values.cost })
+    return { ...answer, variables: scope.invalidVariables }
   }
 
   #scope({ profile, variables }: PolicyRequest): PolicyScope {
     const listed = variables.map(({ name, expr }) => ({ name, expression: expr }))
     const composed = compose(this.#environment(profile), listed)
-    const faulty: InvalidVariable[] = []
+    const invalidVariables: InvalidVariable[] = []
     const programs = composed.variables.map(({ name, result }, i): NamedProgram => {
       const source = listed[i]?.expression ?? ''
       const compiled = this.#compile(profile, result, source)
       if ('program' in compiled) return { name, program: compiled.program }
       const error = compiled.record.error ?? compiled.record.phase
-      faulty.push({ name, source, error, issues: compiled.issues })
+      invalidVariables.push({ name, source, error, issues: compiled.issues })
       return { name, program: { error: error } }
     })
-    return { environment: composed.environment, programs, faulty }
+    return { environment: composed.environment, programs, invalidVariables }
   }
 
   #environment(profile: PolicyRequest['profile']): Environment {
@@ -163,11 +166,11 @@ export class CelSession {
 
   // --- the specification
 
-  #runSpec(request: SpecRequest): CelAnswer {
+  #runSpec(request: SpecRequest): CelEvaluation {
     const { bindings, ...rest } = request
     const compiled = cached(this.#compiled, JSON.stringify(rest), () => this.#compileSpec(request))
     if ('record' in compiled) return { ...compiled, variables: [] }
-    return answerOf(compiled.type, compiled.program.evaluate(bindings), {})
+    return toEvaluation(compiled.type, compiled.program.evaluate(bindings), {})
   }
 
   #compileSpec({ expr, vars, container, functions, ...how }: SpecRequest): Compiled {
@@ -223,19 +226,23 @@ function declaring<T>(make: () => T): T {
   }
 }
 
-function activationOf(profile: PolicyRequest['profile'], input: Input | undefined): Activation {
+function createActivation(profile: PolicyRequest['profile'], input: Input | undefined): Activation {
   const context = profile === 'kyverno' ? KYVERNO_CONTEXT_VALUES : {}
   if (input === undefined) return context
   const named = INPUT_NAMES.map((name) => [name, input[name] ?? null])
-  const images = profile === 'kyverno' ? { images: () => imagesIn(input) } : {}
+  const images = profile === 'kyverno' ? { images: () => findImages(input) } : {}
   return { ...context, ...Object.fromEntries(named), ...images }
 }
 
-function answerOf(type: TypeName, outcome: RunResult, varCost: { varCost?: number }): CelAnswer {
-  return { record: recordOf(type, outcome, varCost), issues: [], variables: [] }
+function toEvaluation(
+  type: TypeName,
+  outcome: RunResult,
+  varCost: { varCost?: number },
+): CelEvaluation {
+  return { record: toRecord(type, outcome, varCost), issues: [], variables: [] }
 }
 
-function recordOf(type: TypeName, outcome: RunResult, varCost: { varCost?: number }): CelRecord {
+function toRecord(type: TypeName, outcome: RunResult, varCost: { varCost?: number }): CelRecord {
   const { cost } = outcome
   if (outcome.kind === 'error') {
     return { phase: 'eval', type, cost, ...varCost, error: outcome.message }

@@ -11,7 +11,7 @@ import { readSources } from './inputs.ts'
 import { inOrder, type MigratedPolicy, migrate } from './migration.ts'
 import type { MigrationNote, NoteLevel } from './notes.ts'
 import type { MigrationSettings } from './plan.ts'
-import { noteLine } from './policy.ts'
+import { formatNote } from './policy.ts'
 import { versionParser } from './versions.ts'
 
 interface MigrateOptions extends Omit<MigrationSettings, 'secret'> {
@@ -64,7 +64,7 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   const migration = await migrate(sources.origins, options)
   const notes = inOrder([...sources.notes, ...migration.notes])
   if (migration.policies.length === 0 && !notes.some(({ level }) => level !== 'note')) {
-    io.err(notes.map((note) => `${noteLine(note)}\n`).join(''))
+    io.err(notes.map((note) => `${formatNote(note)}\n`).join(''))
     throw badInput(
       'found no ClusterPolicy or Policy with verifyImages, no ClusterImagePolicy and no values of Connaisseur',
     )
@@ -81,7 +81,7 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   const policies = migration.policies.map((each) => ({ ...each, file: path.join(out, each.file) }))
   const complete = notes.every(({ level }) => level === 'note')
   print(io, options.output, { complete, written: !dryRun, policies, notes }, () =>
-    textOf(policies, notes, options),
+    formatReport(policies, notes, options),
   )
   return complete ? 0 : 1
 }
@@ -96,7 +96,7 @@ async function refuseChanges(files: readonly NewContent[]): Promise<void> {
   throw badInput(`refusing to overwrite ${changed[0]}${more}: use --force, or another --out`)
 }
 
-function textOf(
+function formatReport(
   policies: readonly MigratedPolicy[],
   notes: readonly MigrationNote[],
   { out, dryRun }: MigrateOptions,
@@ -105,7 +105,7 @@ function textOf(
   const made = policies.length === 1 ? '1 policy' : `${policies.length} policies`
   const hasTests = !dryRun && policies.some(({ cases }) => cases > 0)
   const lines = [
-    ...notes.map(noteLine),
+    ...notes.map(formatNote),
     ...policies.map(({ file, actions, closed, cases }) => {
       const facts = [...actions, counted(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
       return `${dryRun ? 'would write' : 'wrote'} ${file} (${facts.join(', ')})`

@@ -69,11 +69,11 @@ export class DemandWriter {
   }
 
   /** A name has one payload, so a condition needs one name per attestor that it reads. */
-  #attestation({ name: wanted, fields, condition }: PlannedAttestation, by: MigratedAttestor) {
+  #attestation({ name: preferred, fields, condition }: PlannedAttestation, by: MigratedAttestor) {
     const key = JSON.stringify([fields, condition && this.#attestor(by)])
     const known = this.attestations.find((each) => each.key === key)
     if (known !== undefined) return known.name
-    const name = identifier(wanted, this.attestations)
+    const name = identifier(preferred, this.attestations)
     this.attestations.push({ name, key, fields })
     return name
   }
@@ -82,8 +82,8 @@ export class DemandWriter {
 const RESERVED =
   /^(\d|$|(as|break|const|continue|else|false|for|function|if|import|in|let|loop|namespace|null|package|return|true|var|void|while)$)/
 
-function identifier(wanted: string, taken: readonly { name: string }[]): string {
-  const plain = wanted.replaceAll(/\W+/g, '_')
+function identifier(preferred: string, taken: readonly { name: string }[]): string {
+  const plain = preferred.replaceAll(/\W+/g, '_')
   const base = RESERVED.test(plain) ? `the_${plain}` : plain
   let name = base
   for (let number = 2; taken.some((each) => each.name === name); number++)

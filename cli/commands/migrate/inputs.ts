@@ -6,7 +6,7 @@ import type { TextFile } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
 import { objectsOf, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
 import { Diagnostics } from '#shared/policy/document/shape.ts'
-import { type MigrationNote, Origin, stringAt, textOf, valueAt } from './notes.ts'
+import { type MigrationNote, Origin, stringAt, toText, valueAt } from './notes.ts'
 
 /** Reads files, folders and standard input. Parse errors are reported: they may hide a policy. */
 export async function readSources(io: Io, paths: readonly string[]) {
@@ -29,7 +29,7 @@ export async function readSources(io: Io, paths: readonly string[]) {
     }
     for (const document of documents) {
       const found = new Diagnostics()
-      const objects = objectsOf(document, found).flatMap(itemsOf)
+      const objects = objectsOf(document, found).flatMap(getItems)
       origins.push(...objects.map((object) => new Origin(file, object)))
       for (const { path, message } of found.found) {
         notes.push({ level: 'omitted', file, ...document.place(path), path: '', message })
@@ -40,7 +40,7 @@ export async function readSources(io: Io, paths: readonly string[]) {
 }
 
 /** The items of a typed list such as `ClusterPolicyList`, which may leave out their own kind. */
-function itemsOf(object: SourceObject): SourceObject[] {
+function getItems(object: SourceObject): SourceObject[] {
   const { apiVersion, kind, items } = object.value
   if (typeof kind !== 'string' || !kind.endsWith('List') || !Array.isArray(items)) return [object]
   return items.map((item, index) => ({
@@ -51,7 +51,7 @@ function itemsOf(object: SourceObject): SourceObject[] {
 }
 
 /** The entries of the one Secret of this name among the objects. */
-export function secretAmong(origins: readonly Origin[], name: string, namespace?: string) {
+export function findSecret(origins: readonly Origin[], name: string, namespace?: string) {
   const [secret, ...more] = origins
     .map(({ object }) => object.value)
     .filter((value) => value.kind === 'Secret' && stringAt(value, 'metadata', 'name') === name)
@@ -63,7 +63,7 @@ export function secretAmong(origins: readonly Origin[], name: string, namespace?
   const entriesOf = (field: string, encoding: BufferEncoding) =>
     Object.entries(valueAt(secret, field) ?? {}).map(([key, value]): [string, string] => [
       key,
-      Buffer.from(textOf(value), encoding).toString(),
+      Buffer.from(toText(value), encoding).toString(),
     ])
   return Object.fromEntries([...entriesOf('data', 'base64'), ...entriesOf('stringData', 'utf8')])
 }

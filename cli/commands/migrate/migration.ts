@@ -2,13 +2,13 @@ import { loadTrust } from '#cli/config/trust/store.ts'
 import { connaisseurPath, migratableKind } from '#shared/policy/document/foreign.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
-import { connaisseurPlans } from './connaisseur/values.ts'
-import { secretAmong } from './inputs.ts'
-import { kyvernoPlans } from './kyverno/policy.ts'
+import { planConnaisseur } from './connaisseur/values.ts'
+import { findSecret } from './inputs.ts'
+import { planKyverno } from './kyverno/policy.ts'
 import { type MigrationNote, type Origin, stringAt } from './notes.ts'
-import { type MigrationSettings, type PolicyPlan, unmet } from './plan.ts'
+import { failClosed, type MigrationSettings, type PolicyPlan } from './plan.ts'
 import { writePolicy } from './policy.ts'
-import { policyControllerPlans } from './policy-controller/policy.ts'
+import { planPolicyController } from './policy-controller/policy.ts'
 import { TestWriter } from './tests.ts'
 
 export interface MigratedPolicy {
@@ -37,7 +37,7 @@ export async function migrate(
   origins: readonly Origin[],
   options: Omit<MigrationSettings, 'secret'>,
 ): Promise<Migration> {
-  const plans = plansOf(origins, options)
+  const plans = createPlans(origins, options)
   const load = await loadOptions()
   const tests = new TestWriter()
   const policies: MigratedPolicy[] = []
@@ -65,14 +65,14 @@ export async function migrate(
   return { policies, notes, files }
 }
 
-function plansOf(origins: readonly Origin[], options: Omit<MigrationSettings, 'secret'>) {
+function createPlans(origins: readonly Origin[], options: Omit<MigrationSettings, 'secret'>) {
   const settings: MigrationSettings = {
     ...options,
-    secret: (name, namespace) => secretAmong(origins, name, namespace),
+    secret: (name, namespace) => findSecret(origins, name, namespace),
   }
   const plans = [
     ...origins.flatMap((each) => objectPlans(each, settings)),
-    ...policyControllerPlans(origins, settings),
+    ...planPolicyController(origins, settings),
   ]
   const lenient = plans.find(
     ({ actions, checks }) => !actions.includes('Deny') && checks.length > 0,
@@ -84,27 +84,27 @@ function plansOf(origins: readonly Origin[], options: Omit<MigrationSettings, 's
 function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
   if (!plan.digests.required || !plan.actions.includes('Deny')) return plan
   const reason = `required would also admit an image that satisfies only a part of ${lenient.title}: enforce that rule, or add attestors here`
-  return { ...plan, checks: [{ demand: unmet(plan.origin, reason), message: 'not verified' }] }
+  return { ...plan, checks: [{ demand: failClosed(plan.origin, reason), message: 'not verified' }] }
 }
 
 function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] {
   const { value } = origin.object
   const system = migratableKind(value)
-  if (system !== undefined) return system === 'kyverno' ? kyvernoPlans(origin, settings) : []
+  if (system !== undefined) return system === 'kyverno' ? planKyverno(origin, settings) : []
   const path = connaisseurPath(value)
-  if (path !== undefined) return connaisseurPlans(origin, path, settings)
+  if (path !== undefined) return planConnaisseur(origin, path, settings)
   const kind = stringAt(value, 'kind') ?? ''
   const apiVersion = stringAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
   if (kind === 'PolicyException' && apiVersion.startsWith('kyverno.io/')) {
-    at.tell(
+    at.report(
       'closed',
       'write this as a PolicyException of policies.kyverno.io; until then it exempts nothing',
     )
   } else if (kind.endsWith('ImageValidatingPolicy') || kind === 'PolicyException') {
-    at.tell('note', 'this needs no migration: copy it to your policies')
+    at.report('note', 'this needs no migration: copy it to your policies')
   } else if (looksLikePolicy(value, kind)) {
-    at.tell(
+    at.report(
       'omitted',
       `${kind || 'an object without a kind'} of ${apiVersion || 'no apiVersion'} is not known`,
     )
@@ -122,8 +122,8 @@ function looksLikePolicy(value: Record<string, unknown>, kind: string): boolean 
 
 /** Rules may have any text for a name, and policies of several sources may share one. */
 function uniquelyNamed(plan: PolicyPlan, stems: Set<string>) {
-  const base = slugOf(plan.name)
-  const prefix = plan.namespace === undefined ? '' : `${slugOf(plan.namespace)}_`
+  const base = toSlug(plan.name)
+  const prefix = plan.namespace === undefined ? '' : `${toSlug(plan.namespace)}_`
   let name = base
   // `images` is the folder of the tests' layouts.
   for (let number = 2; stems.has(prefix + name) || prefix + name === 'images'; number++) {
@@ -134,7 +134,7 @@ function uniquelyNamed(plan: PolicyPlan, stems: Set<string>) {
 }
 
 /** Leaves room for a number within the 63 characters of a label. */
-function slugOf(name: string): string {
+function toSlug(name: string): string {
   const plain = name
     .toLowerCase()
     .replaceAll(/[^a-z0-9]+/g, '-')

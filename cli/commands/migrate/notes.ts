@@ -50,7 +50,7 @@ export class Origin {
     return { file: this.file, ...this.object.document.place(path, 'key'), path: formatPath(path) }
   }
 
-  tell(level: NoteLevel, message: string): undefined {
+  report(level: NoteLevel, message: string): undefined {
     this.notes.push({ level, ...this.place, message })
     return undefined
   }
@@ -59,7 +59,7 @@ export class Origin {
   read<T>(shape: Shape<T>, value: unknown): T | undefined {
     const errors = new Diagnostics()
     const read = shape(value, [], errors)
-    for (const { path, message } of errors.found) this.at(...path).tell('omitted', message)
+    for (const { path, message } of errors.found) this.at(...path).report('omitted', message)
     return errors.count === 0 ? read : undefined
   }
 }
@@ -81,6 +81,6 @@ export function stringAt(value: unknown, ...path: readonly string[]): string | u
 }
 
 /** Formats a scalar. Lists and maps give '': `String` throws on maps without a prototype. */
-export function textOf(value: unknown): string {
+export function toText(value: unknown): string {
   return typeof value === 'object' ? '' : String(value)
 }

@@ -23,17 +23,17 @@ export type Demand =
   | { by: MigratedAttestor; attestation?: PlannedAttestation }
   | { least: number; of: readonly Demand[] }
 
-export function everyOf(of: readonly Demand[]): Demand {
+export function requireAll(of: readonly Demand[]): Demand {
   return { least: of.length, of }
 }
 
-export function someOf(of: readonly Demand[]): Demand {
+export function requireSome(of: readonly Demand[]): Demand {
   return { least: 1, of }
 }
 
 /** Reports a rule that cannot be translated, and returns `false`, so that it denies. */
-export function unmet(origin: Origin, reason: string): false {
-  origin.tell('closed', `${reason}; until then no image passes this check`)
+export function failClosed(origin: Origin, reason: string): false {
+  origin.report('closed', `${reason}; until then no image passes this check`)
   return false
 }
 

@@ -8,7 +8,7 @@ import { printable } from '#shared/reports/escape.ts'
 import { DemandWriter } from './demands.ts'
 import { indented, not, quoted } from './expression.ts'
 import type { MigrationNote } from './notes.ts'
-import { type MigratedAttestor, type PolicyPlan, unmet } from './plan.ts'
+import { failClosed, type MigratedAttestor, type PolicyPlan } from './plan.ts'
 import { given } from './signers.ts'
 import { resourceRules } from './workloads.ts'
 
@@ -28,25 +28,25 @@ export async function writePolicy(
 ): Promise<WrittenPolicy | undefined> {
   const isIdle = Object.values(plan.conditions).some(({ cel }) => cel === 'false')
   if (isIdle || contradiction(plan.namespaceSelector, plan.namespace) !== undefined) {
-    return plan.origin.tell('omitted', 'this applies to no workload that is created or updated')
+    return plan.origin.report('omitted', 'this applies to no workload that is created or updated')
   }
   const unusable = new Set<MigratedAttestor>()
   for (;;) {
     const writer = new DemandWriter(unusable)
-    const body = compact(kubernetesYaml(documentOf(plan, writer)))
+    const body = compact(kubernetesYaml(toDocument(plan, writer)))
     const { errors } = await loadPolicies([{ name: plan.name, text: body }], options)
     const attestors = writer.attestors.map(({ planned }) => planned)
-    if (errors.length === 0) return { text: `${headOf(plan)}${body}`, attestors }
+    if (errors.length === 0) return { text: `${formatHeader(plan)}${body}`, attestors }
     const before = unusable.size
     for (const { path, message } of errors) {
       const attestor = attestors[Number(/^spec\.attestors\[(\d+)]/.exec(path)?.[1])]
       if (attestor === undefined || unusable.has(attestor)) continue
       unusable.add(attestor)
-      unmet(attestor.origin, message)
+      failClosed(attestor.origin, message)
     }
     if (unusable.size > before) continue
     for (const { path, message } of errors) {
-      plan.origin.tell('omitted', `the policy would not load: ${path}: ${message}`)
+      plan.origin.report('omitted', `the policy would not load: ${path}: ${message}`)
     }
     return undefined
   }
@@ -61,7 +61,7 @@ function compact(yaml: string): string {
   )
 }
 
-function documentOf(plan: PolicyPlan, writer: DemandWriter): object {
+function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
   const { name, namespace, annotations, timeoutSeconds } = plan
   const checks = plan.checks
     .map(({ demand, message }) => ({ cel: writer.cel(demand), demand, message }))
@@ -117,14 +117,17 @@ function filled<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length > 0 ? list : undefined
 }
 
-function headOf({ title, origin }: PolicyPlan): string {
+function formatHeader({ title, origin }: PolicyPlan): string {
   const { file, line } = origin.place
-  const lines = new Set([`Migrated from ${title}, ${file}:${line}`, ...origin.notes.map(noteLine)])
+  const lines = new Set([
+    `Migrated from ${title}, ${file}:${line}`,
+    ...origin.notes.map(formatNote),
+  ])
   return [...lines].map(comment).join('')
 }
 
 /** A note on one line, as compilers write them. */
-export function noteLine({ file, line, column, level, path, message }: MigrationNote): string {
+export function formatNote({ file, line, column, level, path, message }: MigrationNote): string {
   const place = line > 0 ? `${file}:${line}:${column}` : file
   return printable(
     `${place}: ${level}: ${path === '' ? '' : `${path}: `}${message}`,

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { isReference } from '#shared/image/reference.ts'
-import { instanceOf } from './wildcards.ts'
+import { createMatchingText } from './wildcards.ts'
 
-function digestOf(text: string): string {
+function computeDigest(text: string): string {
   return `sha256:${createHash('sha256').update(text).digest('hex')}`
 }
 
@@ -14,13 +14,13 @@ const MANIFEST = JSON.stringify({
   mediaType: MEDIA_TYPE,
   config: {
     mediaType: 'application/vnd.oci.image.config.v1+json',
-    digest: digestOf('{}'),
+    digest: computeDigest('{}'),
     size: 2,
   },
   layers: [],
 })
 
-export const SAMPLE_DIGEST = digestOf(MANIFEST)
+export const SAMPLE_DIGEST = computeDigest(MANIFEST)
 
 /** A repository that only a pattern for everything matches. */
 export const UNLISTED = 'unlisted.example/other/thing'
@@ -29,10 +29,12 @@ export const UNLISTED = 'unlisted.example/other/thing'
 export function imagesLike(pattern: string): string[] {
   const [, name = '', tag = ':1.0', digest = ''] =
     /^(.*?)(:[^/@]*)?(@.*)?$/s.exec(pattern.replace(/^\*+(?=[:@]|$)/, UNLISTED)) ?? []
-  const repository = instanceOf(name.replace(/^\*+\//, 'registry.example/').replace(/\/$/, '/*'))
+  const repository = createMatchingText(
+    name.replace(/^\*+\//, 'registry.example/').replace(/\/$/, '/*'),
+  )
   const repositories = repository.includes('/') ? [repository] : [`${repository}/app`, repository]
   const pin = /^@sha256:[0-9a-f]{64}$/.test(digest) ? digest : `@${SAMPLE_DIGEST}`
-  const version = instanceOf(tag)
+  const version = createMatchingText(tag)
   return repositories
     .flatMap((each) => [`${each}${pin}`, `${each}${version}`, `${each}${version}${pin}`])
     .filter(isReference)

@@ -1,5 +1,5 @@
 import type { Origin } from './notes.ts'
-import { unmet } from './plan.ts'
+import { failClosed } from './plan.ts'
 
 /** The fields that are set, or undefined if none is. */
 export function given(fields: Record<string, unknown>): Record<string, unknown> | undefined {
@@ -19,14 +19,14 @@ export function pemBlocks(text: string): string[] {
  * `cosign.key` for PEM or for a reference to a key service. All three verifiers default to SHA-256,
  * where Countersign also tries the hash of the curve. A key in AWS KMS brings its own.
  */
-export function keyOf(key: string, hash: string | undefined, origin: Origin): object {
+export function toCosignKey(key: string, hash: string | undefined, origin: Origin): object {
   const named = hash || 'sha256'
   const hashAlgorithm = named === 'sha256' && key.startsWith('awskms:') ? undefined : named
   if (!/^[a-z0-9]+:\/\//.test(key)) return { data: key, hashAlgorithm }
   if (/^(hashivault|openbao):/.test(key))
-    origin.tell('note', 'this key needs kms.vault in the config')
+    origin.report('note', 'this key needs kms.vault in the config')
   if (key.startsWith('awskms:') && !key.includes('arn:')) {
-    origin.tell('note', 'this key needs kms.region in the config')
+    origin.report('note', 'this key needs kms.region in the config')
   }
   return { kms: key, ...given({ hashAlgorithm }) }
 }
@@ -39,9 +39,12 @@ export function keyFromSecret(
   at: Origin,
 ): string | false {
   if (!text?.includes('-----BEGIN PUBLIC KEY') || text.includes('PRIVATE')) {
-    return unmet(at, `the input lacks the Secret ${name} with the public key as ${entry}: add it`)
+    return failClosed(
+      at,
+      `the input lacks the Secret ${name} with the public key as ${entry}: add it`,
+    )
   }
-  at.tell('note', `the key was copied from the Secret ${name}: change it here when you rotate it`)
+  at.report('note', `the key was copied from the Secret ${name}: change it here when you rotate it`)
   return text
 }
 

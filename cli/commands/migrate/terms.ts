@@ -9,7 +9,7 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 import { and, celList, not, or, quoted } from './expression.ts'
-import { fits, fitsCel, hasWildcard, instanceOf } from './wildcards.ts'
+import { createMatchingText, fits, fitsCel, hasWildcard } from './wildcards.ts'
 
 /** The creation of a workload, as a generated test makes it. */
 export interface SampleRequest {
@@ -83,7 +83,7 @@ export function namespaceTerm(patterns: readonly string[]): RequestTerm {
   return {
     cel: fitsCel('request.namespace', patterns),
     holds: ({ namespace }) => patterns.some((pattern) => fits(pattern, namespace)),
-    hints: patterns.map((pattern) => ({ namespace: instanceOf(pattern) })),
+    hints: patterns.map((pattern) => ({ namespace: createMatchingText(pattern) })),
   }
 }
 
@@ -108,7 +108,9 @@ export function entryTerm(map: MapName, key: string, values: readonly string[]):
       Object.entries(sample[map]).some(
         ([name, value]) => fits(key, name) && values.some((each) => fits(each, value)),
       ),
-    hints: values.slice(0, 1).map((value) => ({ [map]: { [instanceOf(key)]: instanceOf(value) } })),
+    hints: values
+      .slice(0, 1)
+      .map((value) => ({ [map]: { [createMatchingText(key)]: createMatchingText(value) } })),
   }
 }
 

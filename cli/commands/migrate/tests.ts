@@ -26,7 +26,7 @@ export class TestWriter {
 
   /** Returns the number of expected results. `stem` is the file name without extension. */
   add(plan: PolicyPlan, stem: string, attestors: readonly MigratedAttestor[]): number {
-    const cases = casesOf(plan)
+    const cases = createCases(plan)
     if (cases.length === 0) return 0
     const sources = attestors.flatMap(
       ({ fields }) => stringAt(fields, 'cosign', 'source', 'repository') ?? [],
@@ -57,7 +57,7 @@ export class TestWriter {
     this.#files.set(`${stem}/countersign-test.yaml`, kubernetesYaml(settings))
     this.#files.set(
       `${stem}/resources.yaml`,
-      cases.map(workloadOf).map(kubernetesYaml).join('---\n'),
+      cases.map(createWorkload).map(kubernetesYaml).join('---\n'),
     )
     return cases.length
   }
@@ -88,7 +88,7 @@ export class TestWriter {
 const HEAD = `# The results are those of the original policy. No image in ../images is signed.\n`
 
 /** Each example where the policy applies, then the first denied one in other requests. */
-function casesOf(plan: PolicyPlan): Case[] {
+function createCases(plan: PolicyPlan): Case[] {
   const { namespaceSelector: selector, examples, kinds } = plan
   const applies = allOf([
     selector === undefined ? ALWAYS : selectorTerm('namespaceLabels', selector),
@@ -167,7 +167,7 @@ function consistent(cases: readonly Case[]): Case[] {
   return kept
 }
 
-function workloadOf({ request, image }: Case): object {
+function createWorkload({ request, image }: Case): object {
   const { kind, name, namespace, labels, annotations } = request
   const marks = {
     ...(Object.keys(labels).length > 0 && { labels }),

@@ -54,6 +54,6 @@ export function fitsCel(subject: string, patterns: readonly string[]): string {
 }
 
 /** A text that fits the pattern. */
-export function instanceOf(pattern: string): string {
+export function createMatchingText(pattern: string): string {
   return pattern.replaceAll(/\*+/g, 'app').replaceAll('?', '1')
 }

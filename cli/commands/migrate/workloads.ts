@@ -21,12 +21,12 @@ export const POD_OF_OBJECT =
  * `pods/ephemeralcontainers`.
  */
 export function resourceRules(kinds: readonly string[]): object[] {
-  const wanted = WORKLOADS.filter(({ kind }) => kinds.includes(kind))
-  return [...new Set(wanted.map(({ group }) => group))].map((group) => ({
+  const selected = WORKLOADS.filter(({ kind }) => kinds.includes(kind))
+  return [...new Set(selected.map(({ group }) => group))].map((group) => ({
     apiGroups: [group],
     apiVersions: ['v1'],
     operations: ['CREATE', 'UPDATE'],
-    resources: wanted
+    resources: selected
       .filter((each) => each.group === group)
       .flatMap(({ resource }) =>
         resource === 'pods' ? [resource, 'pods/ephemeralcontainers'] : resource,

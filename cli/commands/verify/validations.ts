@@ -1,4 +1,4 @@
-import { allChainsOf } from '#shared/cel/chains.ts'
+import { findAllChains } from '#shared/cel/chains.ts'
 import { evaluateAll, type Finding } from '#shared/engine/evaluation.ts'
 import { CallCache } from '#shared/engine/host-calls/call-cache.ts'
 import type { Resolver } from '#shared/engine/host-calls/resolver.ts'
@@ -53,7 +53,7 @@ export function splitValidations(
   })
   const others = policy.validations.filter((each) => !validations.includes(each))
   const readsVariables = others.some(
-    ({ expression }) => allChainsOf(expression.ast, 'variables').length > 0,
+    ({ expression }) => findAllChains(expression.ast, 'variables').length > 0,
   )
   const variables = readsVariables ? policy.variables : []
   const images = isPodEnough ? policy.images : []

@@ -4,7 +4,7 @@ import { createEnvironment, type Environment } from '../../cel/compile/environme
 import { kubernetesLibrary } from '../../cel/library/extended.ts'
 import { trim } from '../../cel/library/strings.ts'
 import { compileRegex } from '../../cel/regex/engine.ts'
-import { releasePlan } from '../../cel/release/plan.ts'
+import { createReleasePlanner } from '../../cel/release/plan.ts'
 import type { Program } from '../../cel/run/program.ts'
 import type { CompileResult, Issue, TypeName } from '../../cel/types.ts'
 import type { ObjectField } from '../kinds/validation/field.ts'
@@ -45,7 +45,7 @@ interface FieldRules {
 const regex = { compile: compileRegex }
 // Both are bounded by the supported versions.
 const environments = new Map<string, Environment>()
-const planners = new Map<number, ReturnType<typeof releasePlan>>()
+const planners = new Map<number, ReturnType<typeof createReleasePlanner>>()
 
 /** What a new expression may use: the libraries of the release before `minor`. */
 export function admissionEnvironment(minor: number, use: Use, hasParams: boolean): Environment {
@@ -104,9 +104,10 @@ function programOf(
 }
 
 /** Turns checked expressions into programs, as this release does. */
-export function plannerOf(minor: number): ReturnType<typeof releasePlan> {
+export function plannerOf(minor: number): ReturnType<typeof createReleasePlanner> {
   const planner =
-    planners.get(minor) ?? releasePlan(minor, { implementations: kubernetesLibrary, regex })
+    planners.get(minor) ??
+    createReleasePlanner(minor, { implementations: kubernetesLibrary, regex })
   planners.set(minor, planner)
   return planner
 }

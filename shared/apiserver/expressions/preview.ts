@@ -1,5 +1,5 @@
 import { toTagged } from '../../cel/library/tagged.ts'
-import { valueText } from '../../cel/library/value-text.ts'
+import { formatValue } from '../../cel/library/value-text.ts'
 import { type CelValue, isList, isMap, Message, mapEntries, Optional } from '../../cel/values.ts'
 
 /** An expression's value in the trace, characters: two lines of a terminal. */
@@ -18,7 +18,7 @@ function appended(text: string, value: CelValue): string {
   if (typeof value === 'string')
     return text + JSON.stringify(value.slice(0, MAX_TRACED_VALUE_CHARS))
   if (value instanceof Uint8Array) {
-    return text + valueText(toTagged(value.slice(0, MAX_TRACED_VALUE_CHARS)))
+    return text + formatValue(toTagged(value.slice(0, MAX_TRACED_VALUE_CHARS)))
   }
   if (isList(value)) return `${joined(`${text}[`, value, appended)}]`
   if (isMap(value)) return `${joined(`${text}{`, mapEntries(value), withEntry)}}`
@@ -27,7 +27,7 @@ function appended(text: string, value: CelValue): string {
   if (value instanceof Optional && value.value !== undefined) {
     return `${appended(`${text}optional.of(`, value.value)})`
   }
-  return text + valueText(toTagged(value))
+  return text + formatValue(toTagged(value))
 }
 
 function withEntry(text: string, [key, value]: [CelValue, CelValue]): string {

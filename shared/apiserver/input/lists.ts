@@ -1,7 +1,7 @@
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { cutList, startOfItem } from '../../yaml/items.ts'
 import type { TextPart } from '../../yaml/parts.ts'
-import { childOf, type SourceNode } from '../../yaml/source-node.ts'
+import { getChild, type SourceNode } from '../../yaml/source-node.ts'
 import { fieldAt, stringAt } from '../fields.ts'
 import type { InputError } from '../source.ts'
 import { readPart, type WrittenValue } from './documents.ts'
@@ -59,7 +59,7 @@ function joined(parts: readonly WrittenValue[]): JsonValue {
 /** Opens a value for which `isList` holds. */
 export function openParsedList(list: WrittenValue): OpenList {
   const root = list.outline()
-  const items = childOf(root, 'items') ?? root
+  const items = getChild(root, 'items') ?? root
   const start = list.source.text.indexOf('\n', items.keyEnd)
   const fields = [...(root.children?.values() ?? [])]
   const end = fields.find(({ keyStart }) => keyStart > items.keyStart)?.keyStart

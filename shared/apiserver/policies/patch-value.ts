@@ -3,7 +3,7 @@ import { toJson } from '../../cel/run/to-json.ts'
 import {
   CelError,
   type CelValue,
-  elementsOf,
+  getElements,
   isList,
   isMap,
   Message,
@@ -42,7 +42,7 @@ export class UnconvertibleValue extends AdmissionError {
 export function operationsOf(value: CelValue, input: ExpressionInput, minor: number): JsonObject[] {
   const operations = objectsAt(jsonOf(value))
   const rules = strayRules(input, 'JSONPatch')
-  return (elementsOf(value) ?? [value]).map((item, index) => {
+  return (getElements(value) ?? [value]).map((item, index) => {
     const operand = checkedOperation(item).fields.get('value') ?? null
     checkOperand(operand, rules, minor)
     const large = operand instanceof Message ? Number : String

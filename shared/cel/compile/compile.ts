@@ -49,7 +49,7 @@ export function compile(
   const type = printType(checked.type)
   return {
     ok: true,
-    checked: { source, type, ast: checked.ast, needs: needsOf(checked.ast, environment) },
+    checked: { source, type, ast: checked.ast, needs: collectNeeds(checked.ast, environment) },
   }
 }
 
@@ -79,7 +79,7 @@ export function compileUnchecked(source: string, environment: Environment): Comp
   walk(ast, (node) => {
     if (node.k === 'call') delete node.overloads
   })
-  return { ok: true, checked: { source, type: 'dyn', ast, needs: needsOf(ast, environment) } }
+  return { ok: true, checked: { source, type: 'dyn', ast, needs: collectNeeds(ast, environment) } }
 }
 
 /** The API server's error message for a result of the wrong type. */
@@ -106,7 +106,7 @@ const PATTERN_FUNCTIONS: ReadonlySet<string> = new Set([
   'regex.replace',
 ])
 
-function needsOf(ast: Node, environment: Environment): readonly string[] {
+function collectNeeds(ast: Node, environment: Environment): readonly string[] {
   const needs = new Set<string>()
   walk(ast, (node) => {
     if (node.k !== 'call') return

@@ -3,12 +3,12 @@ import type { Profile, RegexEngine, TypeName } from '../types.ts'
 import { type ObjectTypes, PATCH_OBJECT, PATCH_TYPES } from './declare/admission.ts'
 import type { FunctionDeclaration } from './declare/declaration.ts'
 import { JSON_PATCH_FUNCTIONS } from './declare/kubernetes.ts'
-import { declaredIn } from './declare/release.ts'
+import { restrictToRelease } from './declare/release.ts'
 import type { Macro } from './parse/macros.ts'
 import type { MacroTable } from './parse/parse.ts'
 import {
   BASELINE_MINOR,
-  declarationsOf,
+  getDeclarations,
   NEWEST_MINOR,
   OLDEST_MINOR,
   type ProfileDeclarations,
@@ -22,18 +22,18 @@ import {
   DURATION,
   DYN,
   INT,
-  listOf,
-  mapOf,
   NULL,
-  opaqueOf,
-  optionalOf,
   parseType,
   STRING,
-  structOf,
   TIMESTAMP,
   TYPE,
   type Type,
-  typeOf,
+  toListType,
+  toMapType,
+  toOpaqueType,
+  toOptionalType,
+  toStructType,
+  toTypeType,
   UINT,
 } from './type.ts'
 
@@ -76,10 +76,10 @@ export function createEnvironment(options: EnvironmentOptions): Environment {
     const range = `1.${OLDEST_MINOR} to 1.${NEWEST_MINOR}`
     throw new AdmissionError('CEL_CHECK', `Kubernetes 1.${minor} is not one of ${range}`)
   }
-  const declarations = declarationsOf(options.profile, options.isNew ? minor - 1 : minor)
+  const declarations = getDeclarations(options.profile, options.isNew ? minor - 1 : minor)
   const isRelease = options.profile === 'kubernetes' && options.minor !== undefined
   return new Environment(
-    partsOf(isRelease ? declaredIn(minor, declarations) : declarations, options),
+    getParts(isRelease ? restrictToRelease(minor, declarations) : declarations, options),
   )
 }
 
@@ -107,8 +107,8 @@ export class Environment {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.#containers = containersOf(parts.container)
-    this.#roots = rootsOf(parts)
+    this.#containers = listContainers(parts.container)
+    this.#roots = getRoots(parts)
   }
 
   get profile(): Profile {
@@ -163,7 +163,7 @@ export class Environment {
   ident(name: string): Type | undefined {
     const declared = this.#parts.idents.get(name)
     if (declared !== undefined) return declared
-    return this.#isPatchObject(name) ? typeOf(structOf(name)) : undefined
+    return this.#isPatchObject(name) ? toTypeType(toStructType(name)) : undefined
   }
 
   /** The function of that exact name. */
@@ -216,7 +216,7 @@ export class Environment {
   }
 }
 
-function partsOf(declarations: ProfileDeclarations, options: EnvironmentOptions): Parts {
+function getParts(declarations: ProfileDeclarations, options: EnvironmentOptions): Parts {
   const patchTypes = options.patchTypes ?? false
   const objectTypes = {
     ...declarations.objectTypes,
@@ -225,7 +225,7 @@ function partsOf(declarations: ProfileDeclarations, options: EnvironmentOptions)
   }
   const structs = new Set([...declarations.structTypes, ...Object.keys(objectTypes)])
   const idents = new Map(STANDARD_TYPES)
-  for (const name of declarations.opaqueTypes) idents.set(name, typeOf(opaqueOf(name)))
+  for (const name of declarations.opaqueTypes) idents.set(name, toTypeType(toOpaqueType(name)))
   declareIdents(idents, options.variables, objectTypes, structs)
   const functions = [
     ...declarations.functions,
@@ -235,7 +235,7 @@ function partsOf(declarations: ProfileDeclarations, options: EnvironmentOptions)
   return {
     profile: options.profile,
     container: options.container ?? '',
-    macros: tableOf(declarations.macros),
+    macros: buildTable(declarations.macros),
     validators: new Set(declarations.validators),
     regex: options.regex,
     functions: new FunctionTable(functions, (name) => structs.has(name)),
@@ -253,15 +253,15 @@ const STANDARD_TYPES: ReadonlyMap<string, Type> = new Map(
     DOUBLE,
     DURATION,
     INT,
-    listOf(DYN),
-    mapOf(DYN, DYN),
+    toListType(DYN),
+    toMapType(DYN, DYN),
     NULL,
     STRING,
     TIMESTAMP,
     TYPE,
     UINT,
-    optionalOf(DYN),
-  ].map((type) => [type.name, typeOf(type)]),
+    toOptionalType(DYN),
+  ].map((type) => [type.name, toTypeType(type)]),
 )
 
 function declareIdents(
@@ -270,7 +270,7 @@ function declareIdents(
   objectTypes: ObjectTypes,
   structs: ReadonlySet<string>,
 ): void {
-  for (const name of Object.keys(objectTypes)) idents.set(name, typeOf(structOf(name)))
+  for (const name of Object.keys(objectTypes)) idents.set(name, toTypeType(toStructType(name)))
   for (const [name, type] of Object.entries(variables)) idents.set(name, readType(type, structs))
 }
 
@@ -278,7 +278,7 @@ function readType(name: TypeName, structs: ReadonlySet<string>): Type {
   return parseType(name, { isStruct: (struct) => structs.has(struct) })
 }
 
-function rootsOf({ functions, idents, patchTypes }: Parts): ReadonlySet<string> {
+function getRoots({ functions, idents, patchTypes }: Parts): ReadonlySet<string> {
   const roots = new Set<string>(patchTypes ? [PATCH_OBJECT] : [])
   const add = (name: string) => {
     const dot = name.indexOf('.')
@@ -289,7 +289,7 @@ function rootsOf({ functions, idents, patchTypes }: Parts): ReadonlySet<string> 
   return roots
 }
 
-function tableOf(macros: readonly Macro[]): MacroTable {
+function buildTable(macros: readonly Macro[]): MacroTable {
   const table = new Map<string, Macro[]>()
   for (const macro of macros) {
     const named = table.get(macro.name)
@@ -300,7 +300,7 @@ function tableOf(macros: readonly Macro[]): MacroTable {
 }
 
 /** `a.b.c` → `a.b.c`, `a.b`, `a`. */
-function containersOf(container: string): string[] {
+function listContainers(container: string): string[] {
   if (container === '') return []
   const parts = container.split('.')
   return parts.map((_, i) => parts.slice(0, parts.length - i).join('.'))

@@ -83,7 +83,7 @@ export interface ProfileDeclarations {
 const NETWORK_TYPES = [IP_TYPE, CIDR_TYPE]
 
 /** The declarations of a profile; `minor` is the version the `kubernetes` profile emulates. */
-export function declarationsOf(
+export function getDeclarations(
   profile: Profile,
   minor: number = BASELINE_MINOR,
 ): ProfileDeclarations {

@@ -1,5 +1,5 @@
 import type { Node } from '../ast.ts'
-import { type ChainStep, chainsOf } from '../chains.ts'
+import { type ChainStep, findChains } from '../chains.ts'
 import { spellField } from './parse/lexer.ts'
 
 /**
@@ -17,7 +17,7 @@ export function rewritePrefix(
 ): string {
   const [root, ...fields] = from
   let text = source
-  for (const chain of chainsOf(ast, root).reverse()) {
+  for (const chain of findChains(ast, root).reverse()) {
     const prefix = chain.steps.slice(0, fields.length)
     if (prefix.length < fields.length || prefix.some((step, i) => step.key !== fields[i])) continue
     if (keep(chain.steps[fields.length]?.key)) continue

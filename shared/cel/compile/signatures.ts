@@ -1,5 +1,5 @@
 import type { FunctionDeclaration, OverloadDeclaration } from './declare/declaration.ts'
-import { paramOf, parseType, type Type } from './type.ts'
+import { parseType, type Type, toParamType } from './type.ts'
 
 /** An overload with its types parsed; its type variables have the indices 0, 1, …. */
 export interface OverloadSignature {
@@ -69,7 +69,9 @@ export class FunctionTable {
   }
 
   #signature({ id, args, result, member, typeParams }: OverloadDeclaration): OverloadSignature {
-    const params = new Map((typeParams ?? []).map((name, index) => [name, paramOf(name, index)]))
+    const params = new Map(
+      (typeParams ?? []).map((name, index) => [name, toParamType(name, index)]),
+    )
     const names = { isStruct: this.#isStruct, params }
     return {
       id,

@@ -74,42 +74,42 @@ export function withParams(type: Type, params: readonly Type[]): Type {
 }
 
 /** `list(element)`. */
-export function listOf(element: Type): Type {
+export function toListType(element: Type): Type {
   return composite('list', 'list', [element])
 }
 
 /** `map(key, value)`. */
-export function mapOf(key: Type, value: Type): Type {
+export function toMapType(key: Type, value: Type): Type {
   return composite('map', 'map', [key, value])
 }
 
 /** `type(of)`: the type of a value that is itself a type. */
-export function typeOf(of: Type): Type {
+export function toTypeType(of: Type): Type {
   return composite('type', 'type', [of])
 }
 
 /** `optional_type(of)`. */
-export function optionalOf(of: Type): Type {
+export function toOptionalType(of: Type): Type {
   return composite('opaque', OPTIONAL, [of])
 }
 
 /** A type with a name and no fields. */
-export function opaqueOf(name: string, ...params: Type[]): Type {
+export function toOpaqueType(name: string, ...params: Type[]): Type {
   return composite('opaque', name, params)
 }
 
 /** A type whose fields the environment declares. */
-export function structOf(name: string): Type {
+export function toStructType(name: string): Type {
   return scalar('struct', name)
 }
 
 /** A type variable; `index` is its place in the substitution. */
-export function paramOf(name: string, index: number): Type {
+export function toParamType(name: string, index: number): Type {
   return { kind: 'param', name, params: NONE, nullable: false, open: true, index, size: 1 }
 }
 
 /** The wrapper of a primitive: its values and null. */
-export function wrapperOf(primitive: Type): Type {
+export function toWrapperType(primitive: Type): Type {
   return { ...primitive, nullable: true }
 }
 
@@ -231,20 +231,20 @@ class TypeReader {
   #plain(name: string): Type {
     const known = this.#names.params?.get(name) ?? BY_NAME.get(name)
     if (known !== undefined) return known
-    if (name === 'list') return listOf(DYN)
-    if (name === 'map') return mapOf(DYN, DYN)
-    return this.#names.isStruct?.(name) ? structOf(name) : opaqueOf(name)
+    if (name === 'list') return toListType(DYN)
+    if (name === 'map') return toMapType(DYN, DYN)
+    return this.#names.isStruct?.(name) ? toStructType(name) : toOpaqueType(name)
   }
 
   #applied(name: string, params: Type[]): Type {
     const [first, second] = params
     if (first === undefined) return this.#fail()
-    if (name === 'map' && second !== undefined) return mapOf(first, second)
-    if (params.length > 1) return opaqueOf(name, ...params)
-    if (name === 'list') return listOf(first)
-    if (name === 'type') return typeOf(first)
-    if (name === 'wrapper') return wrapperOf(first)
-    return opaqueOf(name, first)
+    if (name === 'map' && second !== undefined) return toMapType(first, second)
+    if (params.length > 1) return toOpaqueType(name, ...params)
+    if (name === 'list') return toListType(first)
+    if (name === 'type') return toTypeType(first)
+    if (name === 'wrapper') return toWrapperType(first)
+    return toOpaqueType(name, first)
   }
 
   #name(): string {

@@ -1,6 +1,6 @@
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, Opaque } from '../values.ts'
-import { Ip, parseIp, prefixOf } from './ip.ts'
+import { getPrefix, Ip, parseIp } from './ip.ts'
 
 /** An IP network: an address (host bits not cleared) and a prefix length in bits. */
 export class Cidr extends Opaque {
@@ -31,7 +31,7 @@ export class Cidr extends Opaque {
   /** True when the address is in this network. */
   contains(ip: Ip): boolean {
     return (
-      ip.width === this.ip.width && prefixOf(ip, this.length) === prefixOf(this.ip, this.length)
+      ip.width === this.ip.width && getPrefix(ip, this.length) === getPrefix(this.ip, this.length)
     )
   }
 }

@@ -6,7 +6,7 @@ import {
   type CelResult,
   type CelValue,
   Duration,
-  elementsOf,
+  getElements,
   isDouble,
   isInt,
   isMap,
@@ -92,7 +92,7 @@ function nested(value: CelValue): string {
   if (value instanceof Duration) return `duration("${durationToString(value)}")`
   if (value instanceof TypeValue) return value.name
   countWork(PART_WORK)
-  const elements = elementsOf(value)
+  const elements = getElements(value)
   if (elements !== undefined) return `[${elements.map(nested).join(', ')}]`
   if (isMap(value)) return nestedMap(value)
   return refuse(

@@ -26,14 +26,14 @@ export function formatIp(ip: Ip): string {
   if (ip.width === 32) {
     return [24n, 16n, 8n, 0n].map((shift) => (ip.bits >> shift) & 0xffn).join('.')
   }
-  const groups = groupsOf(ip.bits)
+  const groups = toGroups(ip.bits)
   const run = longestZeroRun(groups)
   const text = (part: number[]) => part.map((group) => group.toString(16)).join(':')
   if (run === undefined) return text(groups)
   return `${text(groups.slice(0, run.start))}::${text(groups.slice(run.end))}`
 }
 
-function groupsOf(bits: bigint): number[] {
+function toGroups(bits: bigint): number[] {
   return Array.from({ length: 8 }, (_, i) => Number((bits >> BigInt(16 * (7 - i))) & 0xffffn))
 }
 
@@ -125,12 +125,12 @@ function parseGroups(text: string, last: boolean): number[] | string {
 }
 
 /** The leading `count` bits of an address. */
-export function prefixOf(ip: Ip, count: number): bigint {
+export function getPrefix(ip: Ip, count: number): bigint {
   return ip.bits >> BigInt(ip.width - count)
 }
 
 function hasPrefix(ip: Ip, width: 32 | 128, bits: bigint, count: number): boolean {
-  return ip.width === width && prefixOf(ip, count) === bits
+  return ip.width === width && getPrefix(ip, count) === bits
 }
 
 export function isLoopback(ip: Ip): boolean {
@@ -143,8 +143,8 @@ export function isLinkLocalUnicast(ip: Ip): boolean {
 
 /** 224.0.0.0/24, or ff02::/16 whatever the flag bits. */
 export function isLinkLocalMulticast(ip: Ip): boolean {
-  if (ip.width === 32) return prefixOf(ip, 24) === 0xe00000n
-  return (prefixOf(ip, 16) & 0xff0fn) === 0xff02n
+  if (ip.width === 32) return getPrefix(ip, 24) === 0xe00000n
+  return (getPrefix(ip, 16) & 0xff0fn) === 0xff02n
 }
 
 function isMulticast(ip: Ip): boolean {

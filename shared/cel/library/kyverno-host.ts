@@ -14,12 +14,12 @@ import {
 } from '../run/implementation.ts'
 import { toJson } from '../run/to-json.ts'
 import { CelError, type CelResult, type CelValue, isMap } from '../values.ts'
-import { contextOf, GvrValue, KYVERNO, LibraryContext } from './kyverno.ts'
+import { createContextGuard, GvrValue, KYVERNO, LibraryContext } from './kyverno.ts'
 import { parseTimestamp } from './time.ts'
 
-const isHttp = contextOf(KYVERNO.http)
-const isResource = contextOf(KYVERNO.resource)
-const isGlobalContext = contextOf(KYVERNO.globalContext)
+const isHttp = createContextGuard(KYVERNO.http)
+const isResource = createContextGuard(KYVERNO.resource)
+const isGlobalContext = createContextGuard(KYVERNO.globalContext)
 const isGvr: Guard<GvrValue> = instance(GvrValue)
 
 /** The default pattern of `random()`. */
@@ -45,7 +45,7 @@ export const kyvernoHostFunctions: Library = {
   parse_string_dyn: hostOverload(
     'parse',
     'yaml.parse',
-    [contextOf(KYVERNO.yaml), string],
+    [createContextGuard(KYVERNO.yaml), string],
     ([, text]) => [text],
   ),
   compress_any_bytes: overload('gzip.compress', [any], compress),
@@ -158,7 +158,7 @@ function resourceFunctions(spell: Spell, suffix: string): Library {
       'resource.ToGVR',
       [isResource, string, string],
       (args) => withoutReceiver(args),
-      gvrOf,
+      toGvr,
     ),
   }
 }
@@ -190,7 +190,7 @@ function namespacedResourceFunctions(spell: Spell, suffix: string): Library {
   }
 }
 
-function gvrOf(answer: CelResult): CelResult {
+function toGvr(answer: CelResult): CelResult {
   if (answer instanceof CelError) return answer
   const { apiVersion, resource } = isPlain(answer) ? answer : {}
   if (typeof apiVersion !== 'string' || typeof resource !== 'string') {

@@ -59,7 +59,7 @@ export class LibraryContext extends Opaque {
 }
 
 /** A guard for one receiver type, which distinguishes methods of the same name such as `Get`. */
-export function contextOf(type: string): Guard<LibraryContext> {
+export function createContextGuard(type: string): Guard<LibraryContext> {
   return (value): value is LibraryContext => value instanceof LibraryContext && value.type === type
 }
 
@@ -87,7 +87,7 @@ export const KYVERNO_CONTEXT_VALUES: Readonly<Record<string, LibraryContext>> = 
   globalContext: new LibraryContext(KYVERNO.globalContext),
 }
 
-const json = contextOf(KYVERNO.json)
+const json = createContextGuard(KYVERNO.json)
 
 /** Registers a function under its bare name and under its prefixed name. */
 function prefixed(prefix: string, name: string, id: string, make: (fn: string) => Library[string]) {

@@ -23,7 +23,7 @@ import {
   type CelResult,
   type CelValue,
   Duration,
-  elementsOf,
+  getElements,
   double as toDouble,
   typeName,
   Uint,
@@ -96,18 +96,18 @@ function extreme(name: 'min' | 'max') {
   }
 }
 
-function indexOf(values: CelValue[], wanted: CelValue): number {
-  return values.findIndex((value) => equals(wanted, value))
+function indexOf(values: CelValue[], target: CelValue): number {
+  return values.findIndex((value) => equals(target, value))
 }
 
-function lastIndexOf(values: CelValue[], wanted: CelValue): number {
-  return values.findLastIndex((value) => equals(wanted, value))
+function lastIndexOf(values: CelValue[], target: CelValue): number {
+  return values.findLastIndex((value) => equals(target, value))
 }
 
-function includes(value: CelValue, wanted: CelValue): boolean {
-  const elements = elementsOf(value)
-  if (elements === undefined) return equals(value, wanted)
-  return elements.some((element) => equals(element, wanted))
+function includes(value: CelValue, target: CelValue): boolean {
+  const elements = getElements(value)
+  if (elements === undefined) return equals(value, target)
+  return elements.some((element) => equals(element, target))
 }
 
 function perType(
@@ -164,7 +164,7 @@ const FLATTEN_WORK = 100
 function flattened(values: CelValue[], depth: number, out: CelValue[] = []): CelValue[] {
   countWork(FLATTEN_WORK * values.length)
   for (const value of values) {
-    const elements = depth === 0 ? undefined : elementsOf(value)
+    const elements = depth === 0 ? undefined : getElements(value)
     if (elements === undefined) out.push(value)
     else flattened(elements, depth - 1, out)
   }
@@ -235,8 +235,8 @@ export const listExtension: Library = {
   ]),
 }
 
-function has(values: CelValue[], wanted: CelValue): boolean {
-  return values.some((value) => equals(value, wanted))
+function has(values: CelValue[], target: CelValue): boolean {
+  return values.some((value) => equals(value, target))
 }
 
 function contains(values: CelValue[], subset: CelValue[]): boolean {

@@ -159,7 +159,7 @@ export function roundedUp(value: bigint, scale: number, least = NANO): Quantity 
 
 /** Returns -1, 0 or 1. Exponents are compared first, to avoid huge multiplications. */
 export function compareQuantities(a: Quantity, b: Quantity): -1 | 0 | 1 {
-  const signs = [signOf(a), signOf(b)] as const
+  const signs = [getSign(a), getSign(b)] as const
   if (signs[0] !== signs[1]) return signs[0] < signs[1] ? -1 : 1
   if (signs[0] === 0) return 0
   const order = compareMagnitudes(a, b)
@@ -176,7 +176,7 @@ function compareMagnitudes(a: Quantity, b: Quantity): number {
   return left === right ? 0 : left < right ? -1 : 1
 }
 
-function signOf(quantity: Quantity): -1 | 0 | 1 {
+function getSign(quantity: Quantity): -1 | 0 | 1 {
   return quantity.value === 0n ? 0 : quantity.value < 0n ? -1 : 1
 }
 
@@ -243,7 +243,7 @@ export function quantitiesWith({ decimal, sum }: Arithmetic): Library {
   return {
     string_to_quantity: overload('quantity', [string], read),
     is_quantity_string: overload('isQuantity', [string], (text) => read(text) instanceof Quantity),
-    quantity_sign: overload('sign', [quantity], signOf),
+    quantity_sign: overload('sign', [quantity], getSign),
     quantity_is_greater_than: overload(
       'isGreaterThan',
       [quantity, quantity],

@@ -5,7 +5,7 @@ import {
   type CelResult,
   type CelValue,
   Duration,
-  elementsOf,
+  getElements,
   isDouble,
   isInt,
   isMap,
@@ -77,7 +77,7 @@ function text(value: CelValue): string {
   if (value instanceof Duration) return durationToString(value)
   if (value instanceof TypeValue) return value.name
   countWork(PART_WORK)
-  const elements = elementsOf(value)
+  const elements = getElements(value)
   if (elements !== undefined) return `[${elements.map(text).join(', ')}]`
   if (isMap(value)) {
     const entries = Array.from(mapEntries(value), ([key, entry]): [string, string] => [

@@ -10,7 +10,7 @@ function runes(text: string): string | string[] {
   return PAIR.test(text) ? Array.from(text) : text
 }
 
-function textOf(part: string | string[]): string {
+function toText(part: string | string[]): string {
   return typeof part === 'string' ? part : part.join('')
 }
 
@@ -66,7 +66,7 @@ function lastIndexOfFrom(text: string, part: string, offset: Int): CelResult {
 function substringFrom(text: string, start: Int): CelResult {
   const points = runes(text)
   if (start < 0 || start > points.length) return outOfRange(start)
-  return textOf(points.slice(Number(start)))
+  return toText(points.slice(Number(start)))
 }
 
 function substring(text: string, start: Int, end: Int): CelResult {
@@ -76,7 +76,7 @@ function substring(text: string, start: Int, end: Int): CelResult {
   }
   if (start < 0 || start > points.length) return outOfRange(start)
   if (end < 0 || end > points.length) return outOfRange(end)
-  return textOf(points.slice(Number(start), Number(end)))
+  return toText(points.slice(Number(start), Number(end)))
 }
 
 function lowerAscii(text: string): string {

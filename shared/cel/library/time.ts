@@ -35,7 +35,7 @@ export function parseDuration(text: string): CelResult {
     const [whole, digits = '', fraction = '.', unit = ''] = part ?? []
     if (whole === undefined || (digits === '' && fraction.length < 2)) return invalid
     const scale = UNITS[unit] ?? 0n
-    sum += BigInt(digits || '0') * scale + fractionOf(fraction.slice(1), scale)
+    sum += BigInt(digits || '0') * scale + getFraction(fraction.slice(1), scale)
     if (sum > 2n ** 63n) return invalid
     rest = rest.slice(whole.length)
   }
@@ -44,7 +44,7 @@ export function parseDuration(text: string): CelResult {
 }
 
 /** A decimal fraction of a unit in nanoseconds, in the double arithmetic Go does it in. */
-function fractionOf(digits: string, unit: bigint): bigint {
+function getFraction(digits: string, unit: bigint): bigint {
   let value = 0n
   let scale = 1
   for (const digit of digits) {

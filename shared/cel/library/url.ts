@@ -93,7 +93,7 @@ function parseParts(text: string, request: boolean): Parts | string {
     omitHost: false,
   }
   if (text === '*') return { ...parts, path: '*' }
-  const scheme = schemeOf(text)
+  const scheme = parseScheme(text)
   if (scheme === undefined) return 'missing protocol scheme'
   parts.scheme = scheme.toLowerCase()
   let rest = scheme === '' ? text : text.slice(scheme.length + 1)
@@ -115,7 +115,7 @@ function hasControl(text: string): boolean {
 }
 
 /** The scheme, empty when there is none, undefined when the text starts with a colon. */
-function schemeOf(text: string): string | undefined {
+function parseScheme(text: string): string | undefined {
   if (text.startsWith(':')) return undefined
   return /^([A-Za-z][A-Za-z0-9+.-]*):/.exec(text)?.[1] ?? ''
 }
@@ -236,7 +236,7 @@ function percentDecode(text: string): string {
 }
 
 /** Maps each key to its values in order. As in Go, undecodable parts are skipped. */
-function queryOf({ parts }: Url): CelMap {
+function parseQuery({ parts }: Url): CelMap {
   const lists = new Map<string, string[]>()
   for (const pair of parts.query.split('&')) {
     if (pair === '' || pair.includes(';') || badEscape(pair) !== undefined) continue
@@ -264,7 +264,7 @@ function portStart(host: string): number {
     : host.length
 }
 
-function hostnameOf({ parts: { host } }: Url): string {
+function getHostname({ parts: { host } }: Url): string {
   const name = host.slice(0, portStart(host))
   return name.startsWith('[') && name.endsWith(']') ? name.slice(1, -1) : name
 }
@@ -277,10 +277,10 @@ export const urls: Library = {
   is_url_string: overload('isURL', [string], (text) => parseUrl(text) instanceof Url),
   url_get_scheme: overload('getScheme', [url], (value) => value.parts.scheme),
   url_get_host: overload('getHost', [url], (value) => value.parts.host),
-  url_get_hostname: overload('getHostname', [url], hostnameOf),
+  url_get_hostname: overload('getHostname', [url], getHostname),
   url_get_port: overload('getPort', [url], ({ parts: { host } }) =>
     host.slice(portStart(host) + 1),
   ),
   url_get_escaped_path: overload('getEscapedPath', [url], (value) => escapedPath(value.parts.path)),
-  url_get_query: overload('getQuery', [url], queryOf),
+  url_get_query: overload('getQuery', [url], parseQuery),
 }

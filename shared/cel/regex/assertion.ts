@@ -31,7 +31,7 @@ export function assertionsAt(text: string, at: number): number {
  * The representative of a character's class for assertions: newline, `a` for word characters, a
  * space for the rest.
  */
-export function representativeOf(rune: number): number {
+export function getRepresentative(rune: number): number {
   if (rune === NONE || rune === NEWLINE) return rune
   return isWord(rune) ? 97 : 32
 }

@@ -1,9 +1,9 @@
 import { assertionsAt } from './assertion.ts'
 import type { Slots } from './pike-vm.ts'
-import { type Prefilter, prefilterOf } from './prefilter.ts'
+import { createPrefilter, type Prefilter } from './prefilter.ts'
 import { ASSERT, CAPTURE, MATCH, type RegexProgram, RUNE, SPLIT } from './program.ts'
 import { includes } from './ranges.ts'
-import { runeAt, unitsOf } from './syntax.ts'
+import { countCodeUnits, runeAt } from './syntax.ts'
 
 /** The size of the visited set in (instruction, position) pairs: 4 KB, cleared for every search. */
 const MAX_PAIRS = 1 << 15
@@ -31,7 +31,7 @@ export class Backtracker {
 
   constructor(program: RegexProgram) {
     this.#program = program
-    this.#nextStart = prefilterOf(program)
+    this.#nextStart = createPrefilter(program)
   }
 
   /** The leftmost match at or after `from`, if any. The input must satisfy `fitsBacktracker`. */
@@ -46,7 +46,7 @@ export class Backtracker {
     while (at >= 0 && at <= text.length && (at === 0 || !anchored)) {
       found[0] = at
       if (this.#matches(text, at, found)) return found
-      at = this.#nextStart(text, at + unitsOf(runeAt(text, at)))
+      at = this.#nextStart(text, at + countCodeUnits(runeAt(text, at)))
     }
     return undefined
   }
@@ -96,7 +96,7 @@ export class Backtracker {
           let rune = text.charCodeAt(at)
           if (rune >= 0xd800) rune = runeAt(text, at)
           if (op === RUNE ? rune !== arg : !includes(sets[arg] ?? [], rune)) break
-          at += unitsOf(rune)
+          at += countCodeUnits(rune)
         }
       }
     }

@@ -102,16 +102,16 @@ const PERL: Readonly<Record<string, string>> = { d: '09', s: '\t\n\f\r  ', w: '0
 function posixClass(name: string, fold: boolean): Ranges | undefined {
   const negated = name.startsWith('^')
   const key = negated ? name.slice(1) : name
-  return Object.hasOwn(POSIX, key) ? classOf(POSIX[key], negated, fold) : undefined
+  return Object.hasOwn(POSIX, key) ? toClass(POSIX[key], negated, fold) : undefined
 }
 
 /** The class `\d`, `\s` or `\w`, negated in upper case; undefined for any other letter. */
 function perlClass(letter: string, fold: boolean): Ranges | undefined {
   const key = letter.toLowerCase()
-  return Object.hasOwn(PERL, key) ? classOf(PERL[key], key !== letter, fold) : undefined
+  return Object.hasOwn(PERL, key) ? toClass(PERL[key], key !== letter, fold) : undefined
 }
 
-function classOf(pairs = '', negated: boolean, fold: boolean): Ranges {
+function toClass(pairs = '', negated: boolean, fold: boolean): Ranges {
   const ranges = [...pairs].map((char) => char.charCodeAt(0))
   const all = fold ? folded(ranges) : ranges
   return negated ? negate(all) : all

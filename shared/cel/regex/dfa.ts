@@ -1,8 +1,8 @@
-import { ASSERTION_RANGES, assertionsBetween, NONE, representativeOf } from './assertion.ts'
-import { type Prefilter, prefilterOf } from './prefilter.ts'
+import { ASSERTION_RANGES, assertionsBetween, getRepresentative, NONE } from './assertion.ts'
+import { createPrefilter, type Prefilter } from './prefilter.ts'
 import { ASSERT, CAPTURE, MATCH, matchesRune, type RegexProgram, RUNE, SPLIT } from './program.ts'
 import { grown, lastNotAbove } from './ranges.ts'
-import { runeAt, unitsOf } from './syntax.ts'
+import { countCodeUnits, runeAt } from './syntax.ts'
 
 /**
  * The size of the state cache in numbers (transitions and states), about 1 MB. When it is full, it
@@ -45,8 +45,8 @@ export class Dfa {
 
   constructor(program: RegexProgram) {
     this.#program = program
-    this.#nextStart = prefilterOf(program)
-    this.#classes = classesOf(program)
+    this.#nextStart = createPrefilter(program)
+    this.#classes = buildClasses(program)
     this.#width = this.#classes.length + 1
     this.#ascii = new Uint16Array(128)
     for (let rune = 0; rune < 128; rune++) this.#ascii[rune] = lastNotAbove(this.#classes, rune)
@@ -67,7 +67,7 @@ export class Dfa {
     while (at < text.length) {
       let rune = text.charCodeAt(at)
       if (rune > 0x7f) rune = runeAt(text, at)
-      at += unitsOf(rune)
+      at += countCodeUnits(rune)
       const column = rune < 128 ? (ascii[rune] ?? 0) : lastNotAbove(this.#classes, rune)
       state = this.#rows[state * width + column] || this.#build(state, rune, column)
       if (state < 0) return state === MATCHED
@@ -80,7 +80,7 @@ export class Dfa {
   #build(number: number, rune: number, column: number): number {
     const states = this.#states
     const next = this.#follow(states[number] ?? [], rune)
-    const to = typeof next === 'number' ? next : this.#intern(next, representativeOf(rune))
+    const to = typeof next === 'number' ? next : this.#intern(next, getRepresentative(rune))
     if (states === this.#states) this.#rows[number * this.#width + column] = to
     return to
   }
@@ -139,7 +139,7 @@ export class Dfa {
 }
 
 /** The first character of each equivalence class: a range that the program treats uniformly. */
-function classesOf({ ops, args, sets, hasAsserts }: RegexProgram): readonly number[] {
+function buildClasses({ ops, args, sets, hasAsserts }: RegexProgram): readonly number[] {
   const firsts = new Set([0])
   for (const ranges of hasAsserts ? [...sets, ASSERTION_RANGES] : sets) {
     for (const [i, rune] of ranges.entries()) firsts.add(rune + (i % 2))

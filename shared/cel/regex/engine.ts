@@ -4,7 +4,7 @@ import { Dfa } from './dfa.ts'
 import { parse } from './parse.ts'
 import { PikeVm, type Slots } from './pike-vm.ts'
 import { compileProgram, type RegexProgram } from './program.ts'
-import { refuse, runeAt, TOO_LARGE, unitsOf } from './syntax.ts'
+import { countCodeUnits, refuse, runeAt, TOO_LARGE } from './syntax.ts'
 
 /** The number of `test` calls on short inputs before a DFA is built. */
 const TESTS_BEFORE_DFA = 4
@@ -19,10 +19,10 @@ export function compileRegex(pattern: string): Regex {
   const { node, groups } = parse(pattern)
   const program = compileProgram(node, groups)
   if (program.ops.length * program.slots > MAX_SLOTS) refuse(TOO_LARGE, pattern)
-  const finder = finderOf(program)
+  const finder = createFinder(program)
   return {
     groups,
-    test: testOf(program, finder),
+    test: createTest(program, finder),
     matches: (text, limit) =>
       allMatches(finder(text), text, limit).map((slots) => submatches(text, slots)),
     replace(text, replacement, limit) {
@@ -45,7 +45,7 @@ export function compileRegex(pattern: string): Regex {
 type Finder = Backtracker | PikeVm
 
 /** Picks the matcher for an input; each is created on first use. */
-function finderOf(program: RegexProgram): (text: string) => Finder {
+function createFinder(program: RegexProgram): (text: string) => Finder {
   let backtracker: Backtracker | undefined
   let pikeVm: PikeVm | undefined
   return (text) => {
@@ -58,7 +58,7 @@ function finderOf(program: RegexProgram): (text: string) => Finder {
   }
 }
 
-function testOf(
+function createTest(
   program: RegexProgram,
   finder: (text: string) => Finder,
 ): (text: string) => boolean {
@@ -86,7 +86,7 @@ function allMatches(finder: Finder, text: string, limit = Number.POSITIVE_INFINI
     const last = slots[1] ?? 0
     if (first < last || first !== end) found.push(slots)
     end = last
-    from = last > from ? last : from + unitsOf(runeAt(text, from))
+    from = last > from ? last : from + countCodeUnits(runeAt(text, from))
   }
   return found
 }

@@ -108,11 +108,11 @@ export class NodeFactory {
     let run: RegexNode[] = []
     const end = () => {
       if (run.length < 2) joined.push(...run)
-      else joined.push(this.class(normalise(run.flatMap((one) => singleOf(one) ?? []))))
+      else joined.push(this.class(normalise(run.flatMap((one) => toSingle(one) ?? []))))
       run = []
     }
     for (const node of nodes) {
-      if (singleOf(node) !== undefined) {
+      if (toSingle(node) !== undefined) {
         run.push(node)
         continue
       }
@@ -153,7 +153,7 @@ export class NodeFactory {
 }
 
 /** The ranges of a node that matches exactly one character; undefined for any other node. */
-function singleOf(node: RegexNode): Ranges | undefined {
+function toSingle(node: RegexNode): Ranges | undefined {
   if (node.op === 'class') return node.runes
   if (node.op !== 'literal' || node.runes.length !== 1) return undefined
   const rune = node.runes[0] ?? 0

@@ -1,8 +1,8 @@
 import { assertionsAt, NONE } from './assertion.ts'
-import { type Prefilter, prefilterOf } from './prefilter.ts'
+import { createPrefilter, type Prefilter } from './prefilter.ts'
 import { ASSERT, CAPTURE, MATCH, matchesRune, type RegexProgram, SPLIT } from './program.ts'
 import { grown } from './ranges.ts'
-import { runeAt, unitsOf } from './syntax.ts'
+import { countCodeUnits, runeAt } from './syntax.ts'
 
 /**
  * Start and end offsets of a match and then of each group; -1 for a group that did not participate.
@@ -40,7 +40,7 @@ export class PikeVm {
 
   constructor(program: RegexProgram) {
     this.#program = program
-    this.#nextStart = prefilterOf(program)
+    this.#nextStart = createPrefilter(program)
     const size = program.ops.length
     this.#marks = new Int32Array(size)
     this.#now = threads(program.slots)
@@ -66,7 +66,7 @@ export class PikeVm {
         this.#reach(this.#now, start, text, at)
       }
       const rune = at < text.length ? runeAt(text, at) : NONE
-      const after = at + unitsOf(rune)
+      const after = at + countCodeUnits(rune)
       found = this.#step(text, at, rune, after) ?? found
       if (rune === NONE) return found
       at = after

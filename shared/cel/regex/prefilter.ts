@@ -4,7 +4,7 @@ import { MATCH, type RegexProgram, RUNE, SET, SPLIT } from './program.ts'
 export type Prefilter = (text: string, at: number) => number
 
 /** Builds the prefilter of a program from its literal prefix or its possible first characters. */
-export function prefilterOf(program: RegexProgram): Prefilter {
+export function createPrefilter(program: RegexProgram): Prefilter {
   const { prefix } = program
   if (prefix !== '') return (text, at) => text.indexOf(prefix, at)
   const ascii = firstCharacters(program)

@@ -20,7 +20,7 @@ export function runeAt(text: string, at: number): number {
 }
 
 /** The length of a rune in UTF-16 code units. */
-export function unitsOf(rune: number): number {
+export function countCodeUnits(rune: number): number {
   return rune > 0xffff ? 2 : 1
 }
 
@@ -55,7 +55,7 @@ export class PatternCursor {
   /** Consumes the next character. At the end, returns U+FFFD without advancing. */
   rune(): number {
     const rune = runeAt(this.text, this.at)
-    if (!this.done) this.at += unitsOf(rune)
+    if (!this.done) this.at += countCodeUnits(rune)
     return rune
   }
 

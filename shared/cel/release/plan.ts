@@ -16,18 +16,18 @@ import { kubernetesCosts } from '../run/cost/kubernetes.ts'
 import { type CallCost, type Costs, scaled, size, TRAVERSAL } from '../run/cost/standard.ts'
 import type { Step } from '../run/frame.ts'
 import { instance, int, type Library, overload } from '../run/implementation.ts'
-import { type PlanNode, stepOf } from '../run/plan/node.ts'
+import { type PlanNode, toStep } from '../run/plan/node.ts'
 import { Planner, type PlanOptions, type PlanResult, planWith } from '../run/plan/planner.ts'
 import type { CheckedExpression } from '../types.ts'
 import {
   CelError,
   type CelResult,
   double,
+  getSize,
   INT_MAX,
   INT_MIN,
   isInt,
   Optional,
-  sizeOf,
 } from '../values.ts'
 import { ShortCircuitPlanner } from './short-circuit.ts'
 
@@ -44,8 +44,8 @@ class LenientPlanner extends Planner {
       args: [fallback],
     } = node
     if (target === undefined || fallback === undefined) return super.plan(node)
-    const left = stepOf(this.plan(target), this.presenceCost)
-    const right = stepOf(this.plan(fallback), this.presenceCost)
+    const left = toStep(this.plan(target), this.presenceCost)
+    const right = toStep(this.plan(fallback), this.presenceCost)
     const step: Step = (frame) => {
       const value = left(frame)
       if (!(value instanceof Optional)) return value
@@ -59,7 +59,7 @@ class LenientPlanner extends Planner {
 const byAffix: CallCost = (args) => scaled(size(args, 1), TRAVERSAL)
 
 const byLength: CallCost = (_args, result) =>
-  LIST_RESULT + (result instanceof CelError ? 0 : sizeOf(result))
+  LIST_RESULT + (result instanceof CelError ? 0 : getSize(result))
 
 const byDepth: CallCost = (args) => {
   const depth = args[1] ?? null
@@ -75,7 +75,7 @@ const equalityOfFlatOptionals: Costs['equality'] = (fn) => {
 }
 
 /** What the API server of a minor version charges. */
-function costsOf(minor: number): Costs {
+function getCosts(minor: number): Costs {
   const own = new Map<string | undefined, CallCost>(
     Object.entries({
       ...(minor >= 37 && { starts_with_string: byAffix, ends_with_string: byAffix }),
@@ -136,7 +136,7 @@ const nonNegativeRange = overload('lists.range', [int], (count) =>
 /**
  * Adapts a library to a Kubernetes minor version, replacing or removing the functions that differ.
  */
-function implementationsOf(minor: number, library: Library): Library {
+function adaptLibrary(minor: number, library: Library): Library {
   const { int64_to_duration: _, ...kept } = library
   if (minor < 37) return kept
   return {
@@ -148,20 +148,20 @@ function implementationsOf(minor: number, library: Library): Library {
 }
 
 /** A `plan` function with the semantics and costs of one Kubernetes minor version. */
-export function releasePlan(
+export function createReleasePlanner(
   minor: number,
   options: Omit<PlanOptions, 'profile'>,
 ): (checked: CheckedExpression) => PlanResult {
   const own = {
     ...options,
     profile: 'kubernetes' as const,
-    implementations: implementationsOf(minor, options.implementations),
-    costs: costsOf(minor),
+    implementations: adaptLibrary(minor, options.implementations),
+    costs: getCosts(minor),
   }
-  return (checked) => planWith(checked, own, plannerOf(minor))
+  return (checked) => planWith(checked, own, choosePlanner(minor))
 }
 
-function plannerOf(minor: number): typeof Planner {
+function choosePlanner(minor: number): typeof Planner {
   if (minor >= 38) return ShortCircuitPlanner
   return minor === 37 ? Planner : LenientPlanner
 }

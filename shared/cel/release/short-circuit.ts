@@ -3,7 +3,7 @@ import type { Attribute } from '../run/attribute.ts'
 import { isAlternative } from '../run/call.ts'
 import { compare } from '../run/equality.ts'
 import type { Step } from '../run/frame.ts'
-import { type PlanNode, stepOf } from '../run/plan/node.ts'
+import { type PlanNode, toStep } from '../run/plan/node.ts'
 import { Planner } from '../run/plan/planner.ts'
 import { CelError, type CelResult, isDouble, toNumber } from '../values.ts'
 
@@ -72,7 +72,7 @@ export class ShortCircuitPlanner extends Planner {
 
   /** An empty string or empty bytes is accepted as an empty range. */
   #fold(node: FoldNode): PlanNode {
-    const range = stepOf(this.plan(node.range), this.presenceCost)
+    const range = toStep(this.plan(node.range), this.presenceCost)
     const step: Step = (frame) => {
       const value = range(frame)
       return value === '' || (value instanceof Uint8Array && value.length === 0) ? [] : value
@@ -85,7 +85,7 @@ export class ShortCircuitPlanner extends Planner {
     const standIns = parts.map((part): [Node, PlanNode] => {
       const planned = this.plan(part)
       const slot = this.slots++
-      operands.push({ step: stepOf(planned, this.presenceCost), slot })
+      operands.push({ step: toStep(planned, this.presenceCost), slot })
       // Constants are passed through so that they can still be folded.
       if (planned.kind === 'const') return [part, planned]
       return [part, { kind: 'step', step: (frame) => frame.locals[slot] ?? null }]

@@ -6,6 +6,7 @@ import {
   concatLists,
   Duration,
   double,
+  getSize,
   INT_MAX,
   INT_MIN,
   isDouble,
@@ -15,7 +16,6 @@ import {
   mapFind,
   normalInt,
   Optional,
-  sizeOf,
   Timestamp,
   toNumber,
   UINT_MAX,
@@ -182,5 +182,5 @@ export function size(a: CelValue): CelResult {
   if (typeof a === 'string') return runeCount(a)
   if (isList(a) || a instanceof Uint8Array) return a.length
   if (a instanceof Optional || !isMap(a)) return noSuchOverload('size', a)
-  return sizeOf(a)
+  return getSize(a)
 }

@@ -1,4 +1,11 @@
-import { CelError, type CelResult, type CelValue, isPlainMap, Optional, sizeOf } from '../values.ts'
+import {
+  CelError,
+  type CelResult,
+  type CelValue,
+  getSize,
+  isPlainMap,
+  Optional,
+} from '../values.ts'
 import * as arithmetic from './arithmetic.ts'
 import { type CallCost, one, scaled, TRAVERSAL } from './cost/standard.ts'
 import { equalResult } from './equality.ts'
@@ -130,7 +137,7 @@ export function equalityStep(left: Step, right: Step, negated: boolean, cost: Eq
       return (a === b) !== negated
     }
     const result = a instanceof CelError ? a : b instanceof CelError ? b : compared(a, b, negated)
-    if (isPlainMap(a) || isPlainMap(b)) frame.countWork(KEY_WORK * (sizeOf(a) + sizeOf(b)))
+    if (isPlainMap(a) || isPlainMap(b)) frame.countWork(KEY_WORK * (getSize(a) + getSize(b)))
     frame.spend(cost(a, b))
     return result
   }

@@ -102,7 +102,7 @@ const WRAPPERS: ReadonlyMap<string, CelValue> = new Map<string, CelValue>([
   ['google.protobuf.UInt64Value', new Uint(0n)],
 ])
 
-function messageOf(name: string, fields: ReadonlyMap<string, CelValue>): CelValue {
+function createMessage(name: string, fields: ReadonlyMap<string, CelValue>): CelValue {
   const zero = WRAPPERS.get(name)
   if (zero === undefined) return new Message(name, fields)
   const value = fields.get('value')
@@ -127,7 +127,7 @@ export function messageStep(
       } else if (error.value !== undefined) out.set(field.name, error.value)
     }
     frame.spend(MESSAGE_COST)
-    return error instanceof CelError ? error : messageOf(name, out)
+    return error instanceof CelError ? error : createMessage(name, out)
   }
 }
 

@@ -57,7 +57,7 @@ export function iterate(
 ): CelError | undefined {
   const { locals } = frame
   if (second !== undefined) return iterateTwo(frame, first, second, range, body)
-  const elements = isList(range) ? range : isMap(range) ? keysOf(frame, range) : undefined
+  const elements = isList(range) ? range : isMap(range) ? getKeys(frame, range) : undefined
   if (elements === undefined) {
     return new CelError(`got '${typeName(range)}', expected iterable type`)
   }
@@ -72,16 +72,16 @@ function* keysOfMap(map: CelMap): Generator<CelValue> {
   for (const [key] of map.entries()) yield key
 }
 
-function keysOf(frame: Frame, map: CelMap | { [key: string]: CelValue }): Iterable<CelValue> {
+function getKeys(frame: Frame, map: CelMap | { [key: string]: CelValue }): Iterable<CelValue> {
   return map instanceof CelMap ? keysOfMap(map) : frame.keysOf(map)
 }
 
-function* entriesOf(
+function* getEntries(
   frame: Frame,
   map: CelMap | { [key: string]: CelValue },
 ): Generator<[CelValue, CelValue]> {
   if (map instanceof CelMap) yield* map.entries()
-  // `keysOf` lists own properties only.
+  // `getKeys` lists own properties only.
   else for (const key of frame.keysOf(map)) yield [key, map[key] as CelValue]
 }
 
@@ -93,7 +93,7 @@ function iterateTwo(
   body: () => boolean,
 ): CelError | undefined {
   const list = isList(range) ? numbered(range) : undefined
-  const entries = list ?? (isMap(range) ? entriesOf(frame, range) : undefined)
+  const entries = list ?? (isMap(range) ? getEntries(frame, range) : undefined)
   if (entries === undefined) {
     return new CelError(`unsupported comprehension range type: ${typeName(range)}`)
   }

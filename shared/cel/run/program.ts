@@ -1,5 +1,5 @@
 import type { CheckedExpression, Evaluation } from '../types.ts'
-import { CelError, type CelValue, elementsOf } from '../values.ts'
+import { CelError, type CelValue, getElements } from '../values.ts'
 import {
   type Activation,
   BudgetStop,
@@ -58,7 +58,7 @@ export class Program {
     try {
       const value = this.#step(frame)
       if (!(value instanceof CelError)) {
-        return { kind: 'value', value: elementsOf(value) ?? value, cost: frame.cost }
+        return { kind: 'value', value: getElements(value) ?? value, cost: frame.cost }
       }
       const code = frame.pending ? 'pending' : 'evaluation'
       return {

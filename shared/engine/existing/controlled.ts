@@ -1,5 +1,5 @@
 import type { AdmissionRequest, UserInfo } from '../../admission/types.ts'
-import { podTemplateOf } from '../../image/extract.ts'
+import { getPodTemplate } from '../../image/extract.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
@@ -123,7 +123,7 @@ const PODS = { group: '', version: 'v1', resource: 'pods' }
 /** The CREATE request for a Pod from the object's template; undefined without a template. */
 function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest | undefined {
   const { uid, object, namespace, kind } = request
-  const template = podTemplateOf(request)
+  const template = getPodTemplate(request)
   if (object === null || template === undefined) return undefined
   const metadata = getOwn(template, 'metadata')
   const name = nameOf(object)

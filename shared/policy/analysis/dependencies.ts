@@ -1,5 +1,5 @@
 import type { Node } from '../../cel/ast.ts'
-import { allChainsOf } from '../../cel/chains.ts'
+import { findAllChains } from '../../cel/chains.ts'
 
 /** Finds which of some names an expression depends on, directly or through the policy's variables. */
 export class Dependencies {
@@ -16,8 +16,8 @@ export class Dependencies {
   }
 
   of(ast: Node): Set<string> {
-    const found = new Set(this.#names.filter((name) => allChainsOf(ast, name).length > 0))
-    for (const { steps } of allChainsOf(ast, 'variables')) {
+    const found = new Set(this.#names.filter((name) => findAllChains(ast, name).length > 0))
+    for (const { steps } of findAllChains(ast, 'variables')) {
       // Without a literal name, it can be any variable.
       const known = this.#variables.get(steps[0]?.key ?? '')
       const through = known === undefined ? [...this.#variables.values()] : [known]

@@ -1,5 +1,5 @@
 import type { CallNode, Node } from '../../cel/ast.ts'
-import { allChainsOf } from '../../cel/chains.ts'
+import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
 import type { Attestation } from '../../signature/types.ts'
 import { COUNTS } from '../image-library.ts'
@@ -69,8 +69,8 @@ function namesIn(node: Node, root: string, policy: CompiledPolicy): (string | un
   const names = new Set<string | undefined>()
   const nodes = new Set<Node>([node])
   for (const each of nodes) {
-    for (const { steps } of allChainsOf(each, root)) names.add(steps[0]?.key)
-    for (const { steps } of allChainsOf(each, 'variables')) {
+    for (const { steps } of findAllChains(each, root)) names.add(steps[0]?.key)
+    for (const { steps } of findAllChains(each, 'variables')) {
       const variable = policy.variables.find(({ name }) => name === steps[0]?.key)
       if (variable === undefined) names.add(undefined)
       else nodes.add(variable.expression.ast)

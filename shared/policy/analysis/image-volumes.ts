@@ -1,5 +1,5 @@
 import type { Node } from '../../cel/ast.ts'
-import { allChainsOf } from '../../cel/chains.ts'
+import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 
@@ -47,13 +47,13 @@ export function findVolumeCoverage(policy: CompiledPolicy): VolumeCoverage {
 
 /** True for an extractor that reads nothing of the object but its volumes. */
 export function readsOnlyVolumes(ast: Node): boolean {
-  const chains = allChainsOf(ast, 'object')
+  const chains = findAllChains(ast, 'object')
   return chains.length > 0 && chains.every(({ steps }) => steps.at(-1)?.key === 'volumes')
 }
 
 /** The members of `root` that an expression names. Undefined stands for any member. */
 function membersOf(ast: Node, root: string): (string | undefined)[] {
-  return allChainsOf(ast, root).map(({ steps }) => steps[0]?.key)
+  return findAllChains(ast, root).map(({ steps }) => steps[0]?.key)
 }
 
 function selectNamed<T extends { name: string }>(

@@ -18,7 +18,7 @@
 import type { ConstNode, FoldNode, Node, SelectNode } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
-import { childrenOf } from '../../cel/tree.ts'
+import { getChildren } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { has, hasValue, optionalItem, present, select } from './fields.ts'
 import { FORMS } from './forms.ts'
@@ -59,7 +59,7 @@ export class Monotonicity {
     if (node.k === 'ident') return scope.get(node.name) ?? this.#name(node.name.replace(/^\./, ''))
     if (node.k === 'fold') return this.#fold(node, scope)
     if (node.k === 'select') return this.#select(node, scope)
-    const operands = childrenOf(node).map((child) => this.of(child, scope))
+    const operands = getChildren(node).map((child) => this.of(child, scope))
     if (node.k === 'list') return list(operands, node.optional)
     if (node.k === 'map' && operands.length === 0) return { ...CONSTANT, is: 'empty' }
     if (node.k !== 'call') return opaque(operands)

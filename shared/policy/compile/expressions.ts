@@ -1,5 +1,5 @@
 import type { Node } from '../../cel/ast.ts'
-import { chainsOf } from '../../cel/chains.ts'
+import { findChains } from '../../cel/chains.ts'
 import { compile } from '../../cel/compile/compile.ts'
 import type { Environment } from '../../cel/compile/environment.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
@@ -113,7 +113,7 @@ function addForbidden(
   if (!parsed.ok) return false
   const before = errors.count
   for (const [name, message] of forbidden) {
-    for (const { pos } of chainsOf(parsed.ast, name)) {
+    for (const { pos } of findChains(parsed.ast, name)) {
       errors.report({ code: 'POLICY_INVALID', path, message, offset: pos[0] })
     }
   }

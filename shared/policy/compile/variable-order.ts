@@ -1,4 +1,4 @@
-import { chainsOf } from '../../cel/chains.ts'
+import { findChains } from '../../cel/chains.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import type { SourceExpression } from '../document/expressions.ts'
 import type { Diagnostics } from '../document/shape.ts'
@@ -59,7 +59,7 @@ function usesIn(source: string): Use[] {
   const parsed = parse(source, requestEnvironment().macros)
   if (!parsed.ok) return []
   const uses = new Map<string, Use>()
-  for (const { steps } of chainsOf(parsed.ast, 'variables')) {
+  for (const { steps } of findChains(parsed.ast, 'variables')) {
     const [first] = steps
     if (first?.key === undefined || uses.has(first.key)) continue
     const isDot = !first.index

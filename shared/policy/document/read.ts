@@ -3,9 +3,9 @@ import { utf8 } from '../../bytes.ts'
 import { isRecord, JsonDouble, type JsonValue } from '../../json.ts'
 import { MAX_POLICY_BYTES } from '../../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
-import { asMeant, lookalikeErrors, lookalikesIn } from '../../yaml/lookalikes.ts'
+import { findLookalikes, lookalikeErrors, replaceLookalikes } from '../../yaml/lookalikes.ts'
 import { withLineFeeds } from '../../yaml/parts.ts'
-import { parseNodes, problemsOf, readNodes } from '../../yaml/reader.ts'
+import { getProblems, parseNodes, readNodes } from '../../yaml/reader.ts'
 import type { SourceNode } from '../../yaml/source-node.ts'
 import { TAB_INDENTATION } from '../../yaml/survey.ts'
 import { indentingTabs } from '../../yaml/tabs.ts'
@@ -48,13 +48,13 @@ export function readDocuments(text: string): FileContents {
 /** An error for each line with a no-break space or its kin, and the text as it was meant. */
 export function readLookalikes(written: string): { errors: FileError[]; meant: string } {
   const text = withLineFeeds(written)
-  const found = text.length > MAX_POLICY_BYTES ? [] : lookalikesIn(text)
+  const found = text.length > MAX_POLICY_BYTES ? [] : findLookalikes(text)
   const source = new Source(text)
   const errors = lookalikeErrors(text, found).map(({ message, offset }) => ({
     message,
     place: source.place(offset),
   }))
-  return { errors, meant: asMeant(text, found) }
+  return { errors, meant: replaceLookalikes(text, found) }
 }
 
 /** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
@@ -84,7 +84,7 @@ function readDocument(
   maxValues: number,
   into: FileContents<JsonValue>,
 ): void {
-  const problems = problemsOf(document, source.text)
+  const problems = getProblems(document, source.text)
   const tabs = indentingTabs(source.text, problems)
   const syntax =
     tabs.length > 0

@@ -1,5 +1,5 @@
 import type { Node } from '../../cel/ast.ts'
-import { allChainsOf } from '../../cel/chains.ts'
+import { findAllChains } from '../../cel/chains.ts'
 import { equals } from '../../cel/run/equality.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
@@ -81,13 +81,13 @@ function readBy(expressions: readonly { expression: CheckedExpression }[]): Path
 }
 
 function pathsIn(ast: Node): Path[] {
-  const ofRequest = allChainsOf(ast, 'request').flatMap(({ steps }) => {
+  const ofRequest = findAllChains(ast, 'request').flatMap(({ steps }) => {
     const [first, ...rest] = steps
     // `request` used as a whole, or with a computed key, may read anything.
     if (first?.key === undefined) return [[]]
     return first.key === 'object' ? [pathOf(rest)] : []
   })
-  return [...allChainsOf(ast, 'object').map(({ steps }) => pathOf(steps)), ...ofRequest]
+  return [...findAllChains(ast, 'object').map(({ steps }) => pathOf(steps)), ...ofRequest]
 }
 
 /** The literal prefix of a chain of selections. */

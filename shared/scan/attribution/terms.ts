@@ -4,7 +4,7 @@ import type { CallNode, FoldNode, IdentNode, Node, SelectNode } from '../../cel/
 import { macroShape } from '../../cel/macro-shape.ts'
 import type { Program } from '../../cel/run/program.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
-import { childrenOf } from '../../cel/tree.ts'
+import { getChildren } from '../../cel/tree.ts'
 
 /** What a term depends on besides literals and the object's kind, as bits. */
 export const READS = { fields: 1, params: 2, request: 4, authorizer: 8 } as const
@@ -91,7 +91,7 @@ export class PolicyTerms {
     if (node.k === 'ident') return identTerm(node, scope)
     if (node.k === 'select') return this.#select(node, this.#term(node.operand, scope))
     if (node.k === 'fold') return this.#fold(node, scope)
-    const operands = childrenOf(node).map((child) => this.#term(child, scope))
+    const operands = getChildren(node).map((child) => this.#term(child, scope))
     if (node.k === 'call') return callTerm(node, operands)
     return getTerm(node, node.k === 'list' && !node.optional ? { type: 'list' } : OTHER, operands)
   }

@@ -1,4 +1,4 @@
-import { allChainsOf } from '../../cel/chains.ts'
+import { findAllChains } from '../../cel/chains.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import type { Finding } from '../../engine/evaluation.ts'
 import { type JsonValue, stringifyJson } from '../../json.ts'
@@ -23,7 +23,7 @@ export function getSource({ validations, variables }: CompiledPolicy, index: num
 function withVariables(root: CheckedExpression, variables: CompiledPolicy['variables']): string {
   const reached = new Set([root])
   for (const { ast } of reached) {
-    for (const { steps } of allChainsOf(ast, 'variables')) {
+    for (const { steps } of findAllChains(ast, 'variables')) {
       const read = variables.filter(({ name }) => name === (steps[0]?.key ?? name))
       for (const { expression } of read) reached.add(expression)
     }

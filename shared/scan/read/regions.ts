@@ -1,7 +1,7 @@
 import type { WrittenValue } from '../../apiserver/input/documents.ts'
 import type { Source } from '../../policy/document/places.ts'
 import { endOfMatch } from '../../yaml/parts.ts'
-import { childOf, descend, type SourceNode } from '../../yaml/source-node.ts'
+import { descend, getChild, type SourceNode } from '../../yaml/source-node.ts'
 import type { ScanManifest } from '../input.ts'
 import type { FieldSteps, ScanRegion } from '../report.ts'
 
@@ -22,7 +22,7 @@ export function findFieldRegion(file: string, written: WrittenValue, path: Field
 
 /** A kind that comes from an anchor would give two objects the same place. */
 function ownKind(root: SourceNode): SourceNode {
-  const kind = childOf(root, 'kind')
+  const kind = getChild(root, 'kind')
   return kind !== undefined && kind.keyStart >= root.start ? kind : root
 }
 

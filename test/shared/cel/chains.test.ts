@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { chainsOf } from '#shared/cel/chains.ts'
+import { findChains } from '#shared/cel/chains.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { rewritePrefix } from '#shared/cel/compile/rewrite.ts'
 import { parseOnly } from '#test/fakes/cel/parse.ts'
@@ -32,13 +32,13 @@ describe('chains rooted at object', () => {
     ['cel.bind(x, object.a, object.b)', ['object.a', 'object.b']],
     ['{object.a: [object.b, T{f: object.c}]}', ['object.a', 'object.b', 'object.c']],
   ])('%s', (source, texts) => {
-    const chains = chainsOf(tree(source), 'object')
+    const chains = findChains(tree(source), 'object')
     expect(chains.map(({ pos }) => source.slice(...pos))).toEqual(texts)
   })
 
   test('each step has its key and how it was written', () => {
     const source = 'object.a[?"b"][0][x].?c'
-    const [chain] = chainsOf(tree(source), 'object')
+    const [chain] = findChains(tree(source), 'object')
     expect(chain?.steps.map((s) => [s.key, s.optional, s.index, source.slice(...s.pos)])).toEqual([
       ['a', false, false, 'object.a'],
       ['b', true, true, 'object.a[?"b"]'],
@@ -50,7 +50,7 @@ describe('chains rooted at object', () => {
 
   test('what has() asks about is marked', () => {
     const source = 'has(object.a) && object.b'
-    expect(chainsOf(tree(source), 'object').map(({ test }) => test)).toEqual([true, false])
+    expect(findChains(tree(source), 'object').map(({ test }) => test)).toEqual([true, false])
   })
 })
 

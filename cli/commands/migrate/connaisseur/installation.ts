@@ -19,7 +19,7 @@ export interface Installation {
 }
 
 /** `path` leads to the section with the validators. */
-export function installationOf(
+export function readInstallation(
   root: Origin,
   path: readonly string[],
   validators: readonly ConnaisseurValidator[],
@@ -29,7 +29,7 @@ export function installationOf(
   const release = isNested || validators.some((each) => each.trustRoots !== undefined) ? 3 : 2
   if (version !== undefined && version.major !== release) {
     const message = `these values are for Connaisseur ${release}: set --connaisseur-version to the version of the app, not of the chart`
-    root.at(...path).tell('omitted', message)
+    root.at(...path).report('omitted', message)
   }
   const chart = valueAt(root.object.value, ...(isNested ? path.slice(0, -1) : path))
   // The chart has Redis since 3.4.
@@ -38,11 +38,11 @@ export function installationOf(
     release,
     reading: release === 2 || (version !== undefined && version.minor < 4) ? 'whole' : 'anywhere',
     isUncertain: release === 3 && version === undefined && !hasRedis,
-    common: commonOf(valueAt(root.object.value, ...path), chart, release),
+    common: readCommonValues(valueAt(root.object.value, ...path), chart, release),
   }
 }
 
-function commonOf(
+function readCommonValues(
   section: unknown,
   chart: unknown,
   release: ConnaisseurRelease,

@@ -11,12 +11,12 @@ export interface RankedPattern {
 }
 
 /** Up to 3.3, a pattern without a colon is one for every tag. */
-export function completed(pattern: string, reading: PatternReading): string {
+export function completePattern(pattern: string, reading: PatternReading): string {
   return reading === 'whole' && !pattern.includes(':') ? `${pattern}:*` : pattern
 }
 
 /** The name that patterns are tried on. */
-export function nameOf(image: string, reading: PatternReading): string {
+export function getMatchedName(image: string, reading: PatternReading): string {
   const { registry, repository } = parseReference(image)
   const isShort = reading === 'whole' && registry === HUB && !image.startsWith(`${HUB}/`)
   const version = /[:@][^/]*$/.exec(image)?.[0] ?? ':latest'
@@ -25,7 +25,7 @@ export function nameOf(image: string, reading: PatternReading): string {
 
 const HUB = 'index.docker.io'
 
-/** `nameOf` in CEL. */
+/** `getMatchedName` in CEL. */
 export function nameCel(reading: PatternReading): string {
   const registry =
     reading === 'anywhere'
@@ -61,7 +61,7 @@ export function exemptsAlike(pattern: string): boolean {
 }
 
 /** The rule that Connaisseur picks for a name: the most specific of those that match. */
-export function chosen<R extends RankedPattern>(
+export function chooseRule<R extends RankedPattern>(
   rules: readonly R[],
   name: string,
   reading: PatternReading,

@@ -11,8 +11,8 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 import { type Origin, stringAt } from '../notes.ts'
-import { type Demand, everyOf, type MigratedAttestor, someOf, unmet } from '../plan.ts'
-import { given, isPublicSigstore, keyOf, privateSigstore } from '../signers.ts'
+import { type Demand, failClosed, type MigratedAttestor, requireAll, requireSome } from '../plan.ts'
+import { given, isPublicSigstore, privateSigstore, toCosignKey } from '../signers.ts'
 
 /** The major release, which says how the values are laid out. */
 export type ConnaisseurRelease = 2 | 3
@@ -74,16 +74,16 @@ export function validatorDemand(
   const { type } = validator
   if (type === 'static') return validator.approve === true
   if (type !== 'cosign' && type !== 'notation') {
-    return unmet(at.at('type'), `${type} is not supported: sign with cosign or Notation`)
+    return failClosed(at.at('type'), `${type} is not supported: sign with cosign or Notation`)
   }
   if (validator.auth !== undefined) {
-    at.at('auth').tell(
+    at.at('auth').report(
       'note',
       'credentials are not migrated: add them to registries.credentials in the config',
     )
   }
   if (validator.cert !== undefined)
-    at.at('cert').tell('note', "the registry's CA is not carried over")
+    at.at('cert').report('note', "the registry's CA is not carried over")
   const field = validator.trustRoots === undefined ? 'trust_roots' : 'trustRoots'
   const roots = (validator[field] ?? []).map((root, index) => ({
     root,
@@ -91,36 +91,36 @@ export function validatorDemand(
   }))
   // Releases differ in which of them they take.
   if (new Set(roots.map(({ root }) => root.name)).size < roots.length) {
-    return unmet(at.at(field), 'two trust roots have the same name: rename one')
+    return failClosed(at.at(field), 'two trust roots have the same name: rename one')
   }
   const [own, foreign] =
     release === 3 ? (['trustRoot', 'trust_root'] as const) : (['trust_root', 'trustRoot'] as const)
   if (options[foreign])
-    return unmet(ruleAt, `Connaisseur ${release} ignores ${foreign}: use ${own}`)
-  const wanted = options[own] || 'default'
-  const pool = wanted === '*' ? roots : roots.filter(({ root }) => root.name === wanted)
+    return failClosed(ruleAt, `Connaisseur ${release} ignores ${foreign}: use ${own}`)
+  const requested = options[own] || 'default'
+  const pool = requested === '*' ? roots : roots.filter(({ root }) => root.name === requested)
   const needed = type === 'cosign' ? (options.required ?? []) : []
   const missing = needed.find((name) => !pool.some(({ root }) => root.name === name))
   if (pool.length === 0 || missing !== undefined) {
-    return unmet(
+    return failClosed(
       ruleAt,
-      `the trust root ${missing ?? wanted} is not available to this rule: use one that is`,
+      `the trust root ${missing ?? requested} is not available to this rule: use one that is`,
     )
   }
   if (type === 'notation') return notationDemand(pool, options, ruleAt)
   const signed = pool.map(({ root, origin }): Demand => {
-    const fields = cosignOf(root, validator, options, release, origin)
+    const fields = translateCosign(root, validator, options, release, origin)
     return fields && { by: { name: root.name, origin, fields } }
   })
   const named = signed.filter((_, index) => needed.includes(pool[index]?.root.name ?? ''))
-  if (wanted !== '*' && (options.threshold ?? 0) > 1) {
-    return unmet(ruleAt, `one trust root cannot reach this threshold: set ${own} to "*"`)
+  if (requested !== '*' && (options.threshold ?? 0) > 1) {
+    return failClosed(ruleAt, `one trust root cannot reach this threshold: set ${own} to "*"`)
   }
   const least = options.threshold || (named.length > 0 ? 1 : pool.length)
-  return everyOf([everyOf(named), least <= named.length || { least, of: signed }])
+  return requireAll([requireAll(named), least <= named.length || { least, of: signed }])
 }
 
-function cosignOf(
+function translateCosign(
   { key, keyless }: Root,
   { host }: ConnaisseurValidator,
   options: RuleOptions,
@@ -131,7 +131,8 @@ function cosignOf(
   const rekorPubKey = stringAt(host, 'rekorPubkey')
   // Release 2 checks a log only if the validator names one.
   const isLogged = release === 3 ? options.verifyInTransparencyLog !== false : rekor !== undefined
-  if (isLogged && !rekorPubKey && !isPublicSigstore(rekor)) return unmet(at, privateSigstore(rekor))
+  if (isLogged && !rekorPubKey && !isPublicSigstore(rekor))
+    return failClosed(at, privateSigstore(rekor))
   const ctlog = given({
     rekorPubKey,
     ctLogPubKey: keyless && stringAt(host, 'ctLogPubkey'),
@@ -139,7 +140,7 @@ function cosignOf(
     insecureIgnoreSCT: (keyless && options.verifySCT === false) || undefined,
   })
   if (key || keyless === undefined) {
-    return { cosign: { key: keyOf(key ?? '', undefined, at), ...given({ ctlog }) } }
+    return { cosign: { key: toCosignKey(key ?? '', undefined, at), ...given({ ctlog }) } }
   }
   const { issuer, issuerRegex: issuerRegExp, subject, subjectRegex: subjectRegExp } = keyless
   const identities = [given({ issuer, issuerRegExp, subject, subjectRegExp }) ?? {}]
@@ -151,10 +152,10 @@ function cosignOf(
 function notationDemand(pool: { root: Root; origin: Origin }[], options: RuleOptions, at: Origin) {
   const { verificationLevel = 'strict', verifyTimestamp = 'always' } = options
   if (verificationLevel !== 'strict' || verifyTimestamp !== 'always') {
-    at.at('with').tell('closed', 'signatures and timestamps are always verified in full')
+    at.at('with').report('closed', 'signatures and timestamps are always verified in full')
   }
   const tsaCerts = given({ value: pool.flatMap(({ root }) => root.tsCert ?? []).join('\n') })
-  return someOf(
+  return requireSome(
     pool.map(({ root, origin }) => {
       const notary = { certs: { value: root.cert ?? '' }, ...given({ tsaCerts }) }
       return { by: { name: root.name, origin, fields: { notary } } }

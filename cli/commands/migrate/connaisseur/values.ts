@@ -1,19 +1,19 @@
 import { listOf, object, required } from '#shared/policy/document/shape.ts'
 import { and, indented, not } from '../expression.ts'
 import { type Origin, valueAt } from '../notes.ts'
-import { type MigrationSettings, type PolicyPlan, unmet } from '../plan.ts'
+import { failClosed, type MigrationSettings, type PolicyPlan } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
 import { fits, fitsCel, isForAnyDigest } from '../wildcards.ts'
-import { type Installation, installationOf } from './installation.ts'
+import { type Installation, readInstallation } from './installation.ts'
 import {
   alwaysBeats,
-  chosen,
-  completed,
+  chooseRule,
+  completePattern,
   exemptsAlike,
+  getMatchedName,
   mayOverlap,
   nameCel,
-  nameOf,
   narrowest,
   type PatternReading,
   type RankedPattern,
@@ -45,7 +45,7 @@ interface Values extends Installation {
 }
 
 /** One plan for each rule that can deny, and one for the images that no rule matches. */
-export function connaisseurPlans(
+export function planConnaisseur(
   root: Origin,
   path: readonly string[],
   settings: MigrationSettings,
@@ -55,16 +55,16 @@ export function connaisseurPlans(
   const fields = { validators: valueAt(section, 'validators'), policy: valueAt(section, 'policy') }
   const read = at.read(valuesShape, fields)
   if (read === undefined) return []
-  const installation = installationOf(root, path, read.validators, settings.connaisseurVersion)
+  const installation = readInstallation(root, path, read.validators, settings.connaisseurVersion)
   const rules = read.policy.map((rule, index) => ({
     ...rule,
     index,
-    pattern: completed(rule.pattern, installation.reading),
+    pattern: completePattern(rule.pattern, installation.reading),
     found: read.validators.find(({ name }) => name === (rule.validator || 'default')),
   }))
   for (const { index } of rules.filter(({ pattern }) => /[[{\\]/.test(pattern))) {
     const message = 'only * and ? are translated: write one rule for each alternative'
-    at.at('policy', index, 'pattern').tell('omitted', message)
+    at.at('policy', index, 'pattern').report('omitted', message)
   }
   if (root.notes.length > 0) return []
   const images = [...rules.map(({ pattern }) => pattern), UNLISTED].flatMap((pattern) =>
@@ -72,7 +72,7 @@ export function connaisseurPlans(
   )
   const chart = path.at(-1) === 'application' ? path.slice(0, -1) : path
   if (valueAt(root.object.value, ...chart, 'alerting') !== undefined) {
-    root.at(...chart, 'alerting').tell('note', 'alerts are not carried over: use the event log')
+    root.at(...chart, 'alerting').report('note', 'alerts are not carried over: use the event log')
   }
   const values = {
     ...installation,
@@ -85,7 +85,10 @@ export function connaisseurPlans(
     ...noMatchPlan(values, at),
   ]
   if (plans.length === 0)
-    at.at('policy').tell('omitted', 'these rules allow every image, so there is no policy to write')
+    at.at('policy').report(
+      'omitted',
+      'these rules allow every image, so there is no policy to write',
+    )
   return plans
 }
 
@@ -105,7 +108,7 @@ function rulePlan(rule: Rule, values: Values, section: Origin): PolicyPlan | und
   const origin = at.at('policy', index)
   const demand =
     found === undefined
-      ? unmet(origin, `there is no validator ${rule.validator || 'default'}: name one`)
+      ? failClosed(origin, `there is no validator ${rule.validator || 'default'}: name one`)
       : validatorDemand(found, rule.with ?? {}, {
           release,
           at: at.at('validators', validators.indexOf(found)),
@@ -122,7 +125,7 @@ function rulePlan(rule: Rule, values: Values, section: Origin): PolicyPlan | und
       return tellUncertain(other, origin)
     }
     if (!isPinned || !isForAnyDigest(other.pattern)) return true
-    return origin.tell(
+    return origin.report(
       'closed',
       `a pinned tag would match ${other.pattern}, so its images must also satisfy this rule`,
     )
@@ -130,7 +133,7 @@ function rulePlan(rule: Rule, values: Values, section: Origin): PolicyPlan | und
   for (const other of near) {
     if (ahead.includes(other) || alwaysBeats(rule, other, reading)) continue
     const message = `whether this rule or ${other.pattern} is more specific depends on the image: an image that matches both must satisfy both`
-    origin.tell('closed', message)
+    origin.report('closed', message)
   }
   return {
     ...values.common,
@@ -143,18 +146,21 @@ function rulePlan(rule: Rule, values: Values, section: Origin): PolicyPlan | und
     checks: [
       { demand, message: found?.type === 'static' ? 'not allowed' : 'not signed as required' },
     ],
-    examples: examplesOf(rule, winners, values),
+    examples: createExamples(rule, winners, values),
   }
 }
 
 function beatsAsWhole(winner: Rule, other: Rule): boolean {
-  const whole = ({ pattern, index }: Rule) => ({ pattern: completed(pattern, 'whole'), index })
+  const whole = ({ pattern, index }: Rule) => ({
+    pattern: completePattern(pattern, 'whole'),
+    index,
+  })
   return alwaysBeats(whole(winner), whole(other), 'whole')
 }
 
 function tellUncertain({ pattern }: Rule, at: Origin): undefined {
   const message = `the images for which ${pattern} overrides this rule changed in Connaisseur 3.4: set --connaisseur-version; until then it overrides none`
-  return at.tell('closed', message)
+  return at.report('closed', message)
 }
 
 function noMatchPlan(values: Values, section: Origin): PolicyPlan[] {
@@ -173,7 +179,7 @@ function noMatchPlan(values: Values, section: Origin): PolicyPlan[] {
       ...selection(['*'], rules, reading, origin),
       digests: { mutateDigest: false, verifyDigest: false, required: false },
       checks: [{ demand: false, message: 'no matching rule' }],
-      examples: examplesOf(undefined, rules, values),
+      examples: createExamples(undefined, rules, values),
     },
   ]
 }
@@ -188,7 +194,7 @@ function selection(
   const exempt = winners.map(({ pattern }) => narrowest(pattern, reading))
   for (const winner of winners) {
     if (!isPinning(winner) || widest(winner.pattern, reading).length === 1) continue
-    at.tell(
+    at.report(
       'closed',
       `once pinned, an image no longer matches ${winner.pattern}, so this rule applies: end that pattern with *`,
     )
@@ -209,15 +215,15 @@ function selection(
 }
 
 /** This denies images for which Connaisseur picks the rule; an overriding rule's pass. */
-function examplesOf(
+function createExamples(
   rule: Rule | undefined,
   winners: readonly Rule[],
   { rules, reading, images }: Values,
 ) {
   const seen = new Set<Rule | undefined>()
   return images.flatMap((image) => {
-    const name = nameOf(image, reading)
-    const picked = chosen(rules, name, reading)
+    const name = getMatchedName(image, reading)
+    const picked = chooseRule(rules, name, reading)
     const isExempt = winners.some(
       (each) => each === picked && fits(narrowest(each.pattern, reading), name),
     )

@@ -12,18 +12,18 @@ export function enforcedTerm(
   at: Origin,
 ): RequestTerm {
   const orDefault = (actions: readonly string[] = []) =>
-    actions.length > 0 ? anyOf(actions.map(termOf)) : defaultTerm(spec, at)
-  const own = orDefault(actionsOf(rule, 'every'))
+    actions.length > 0 ? anyOf(actions.map(toTerm)) : defaultTerm(spec, at)
+  const own = orDefault(getActions(rule, 'every'))
   if (own.cel === 'true' || (version !== undefined && version.minor >= 19)) return own
   // Before 1.19, the first rule that has an action gives it to the whole policy.
   const shared = entriesRead(version).map((entries) =>
-    orDefault(spec.rules.map((each) => actionsOf(each, entries)).find(({ length }) => length > 0)),
+    orDefault(spec.rules.map((each) => getActions(each, entries)).find(({ length }) => length > 0)),
   )
   const enforced = anyOf([own, ...shared])
   if (enforced.cel === own.cel) return own
   const difference = 'before 1.19, Kyverno has one action for the whole policy'
-  if (version !== undefined) at.tell('note', `${difference}, so this rule denies despite Audit`)
-  else at.tell('closed', `${difference}: set --kyverno-version; until then this rule denies`)
+  if (version !== undefined) at.report('note', `${difference}, so this rule denies despite Audit`)
+  else at.report('closed', `${difference}: set --kyverno-version; until then this rule denies`)
   return enforced
 }
 
@@ -36,7 +36,7 @@ function entriesRead(version: SourceVersion | undefined): Entries[] {
 }
 
 /** The actions that a rule names. An override of `validate` that enforces is taken to fit. */
-function actionsOf(rule: unknown, entries: Entries): string[] {
+function getActions(rule: unknown, entries: Entries): string[] {
   const listAt = (...path: string[]) => [valueAt(rule, ...path)].flat()
   const overrides = listAt('validate', 'failureActionOverrides')
     .flatMap((each) => stringAt(each, 'action') ?? [])
@@ -56,7 +56,7 @@ function defaultTerm(spec: KyvernoSpec, at: Origin): RequestTerm {
       if (!namespaces && !namespaceSelector && !isEnforce(action)) {
         const message =
           'before 1.18, Kyverno ignores an override without namespaces: name them; until then it is ignored'
-        origin.tell('closed', message)
+        origin.report('closed', message)
         return otherwise
       }
       const there = allOf([
@@ -67,7 +67,7 @@ function defaultTerm(spec: KyvernoSpec, at: Origin): RequestTerm {
       ])
       return isEnforce(action) ? anyOf([there, otherwise]) : allOf([negated(there), otherwise])
     },
-    termOf(spec.validationFailureAction),
+    toTerm(spec.validationFailureAction),
   )
 }
 
@@ -75,6 +75,6 @@ function isEnforce(action: string | undefined): boolean {
   return action?.toLowerCase() === 'enforce'
 }
 
-function termOf(action: string | undefined): RequestTerm {
+function toTerm(action: string | undefined): RequestTerm {
   return isEnforce(action) ? ALWAYS : NEVER
 }

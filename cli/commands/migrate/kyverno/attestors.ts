@@ -1,18 +1,18 @@
 import type { Origin } from '../notes.ts'
 import {
   type Demand,
+  failClosed,
   type MigratedAttestor,
   type MigrationSettings,
   type PlannedAttestation,
-  unmet,
 } from '../plan.ts'
 import {
   given,
   isPublicSigstore,
   keyFromSecret,
-  keyOf,
   pemBlocks,
   privateSigstore,
+  toCosignKey,
 } from '../signers.ts'
 import { asRegex, hasWildcard } from '../wildcards.ts'
 import {
@@ -35,7 +35,7 @@ export function setDemand(set: KyvernoAttestorSet, context: EntryContext, at: Or
   const of = (set.entries ?? []).flatMap((entry, index) =>
     entryDemands(entry, context, at.at('entries', index)),
   )
-  if (of.length === 0) return unmet(at, 'a set of attestors needs entries: add one')
+  if (of.length === 0) return failClosed(at, 'a set of attestors needs entries: add one')
   return { least: set.count || of.length, of }
 }
 
@@ -43,28 +43,33 @@ function entryDemands(entry: KyvernoAttestor, context: EntryContext, at: Origin)
   const { attestation, verification } = context
   const kinds = [entry.keys, entry.certificates, entry.keyless, entry.attestor]
   if (kinds.filter((kind) => kind !== undefined).length !== 1) {
-    return [unmet(at, 'an entry needs one of keys, certificates, keyless and attestor: name one')]
+    return [
+      failClosed(at, 'an entry needs one of keys, certificates, keyless and attestor: name one'),
+    ]
   }
   if (entry.attestor !== undefined) {
     if (attestation)
-      return [unmet(at, 'Kyverno ignores nested attestor sets in an attestation: flatten it')]
+      return [failClosed(at, 'Kyverno ignores nested attestor sets in an attestation: flatten it')]
     const nested = at.at('attestor').read(attestorSetShape, entry.attestor)
-    if (nested === undefined) return [unmet(at, 'this nested attestor set is invalid: correct it')]
+    if (nested === undefined)
+      return [failClosed(at, 'this nested attestor set is invalid: correct it')]
     return [setDemand(nested, context, at.at('attestor'))]
   }
   if (hasVariables([entry, verification.repository, verification.annotations])) {
-    return [unmet(at, 'variables are not substituted: put their values here, or use an expression')]
+    return [
+      failClosed(at, 'variables are not substituted: put their values here, or use an expression'),
+    ]
   }
   const planned = verification.type === 'Notary' ? notary(entry, at) : cosign(entry, context, at)
   if (planned === false) return [false]
   // For attestations Kyverno does not split `publicKeys`, and reads the first key alone.
   const used = attestation === undefined ? planned : planned.slice(0, 1)
-  if (used.length < planned.length) at.tell('note', 'only the first key is used, as in Kyverno')
+  if (used.length < planned.length) at.report('note', 'only the first key is used, as in Kyverno')
   return used.map((by) => ({ by, ...(attestation && { attestation }) }))
 }
 
 function notary({ certificates }: KyvernoAttestor, origin: Origin): MigratedAttestor[] | false {
-  if (certificates === undefined) return unmet(origin, 'Notary needs certificates: add them')
+  if (certificates === undefined) return failClosed(origin, 'Notary needs certificates: add them')
   const value = [certificates.cert, certificates.certChain].filter(Boolean).join('\n')
   return [{ name: 'notary', origin, fields: { notary: { certs: { value } } } }]
 }
@@ -73,21 +78,22 @@ function cosign(entry: KyvernoAttestor, context: EntryContext, origin: Origin) {
   const { verification } = context
   const { rekor = {}, ctlog = {} } = entry.keys ?? entry.certificates ?? entry.keyless ?? {}
   const hasOwnTrust = (rekor.ignoreTlog || rekor.pubkey) && (!entry.keyless || entry.keyless.roots)
-  if (!isPublicSigstore(rekor.url) && !hasOwnTrust) return unmet(origin, privateSigstore(rekor.url))
+  if (!isPublicSigstore(rekor.url) && !hasOwnTrust)
+    return failClosed(origin, privateSigstore(rekor.url))
   const annotations = { ...(entry.annotations ?? verification.annotations) }
   const isAnnotated = Object.keys(annotations).length > 0
   if (context.attestation && isAnnotated) {
-    return unmet(
+    return failClosed(
       origin,
       'annotations are not supported on attestations, here or in Kyverno: remove them',
     )
   }
   const isBundle = verification.type === 'SigstoreBundle'
   const bundleError = isBundle && whyNoBundle(entry, verification)
-  if (bundleError) return unmet(origin, bundleError)
+  if (bundleError) return failClosed(origin, bundleError)
   const repository = entry.repository || verification.repository
   if (isBundle && repository) {
-    origin.tell('note', 'repository is left out: Kyverno looks for bundles beside the image')
+    origin.report('note', 'repository is left out: Kyverno looks for bundles beside the image')
   }
   const common = given({
     annotations: isAnnotated ? annotations : undefined,
@@ -100,7 +106,7 @@ function cosign(entry: KyvernoAttestor, context: EntryContext, origin: Origin) {
       insecureIgnoreSCT: ctlog.ignoreSCT || undefined,
     }),
   })
-  const signers = signersOf(entry, context, origin)
+  const signers = translateSigners(entry, context, origin)
   if (signers === false) return false
   return signers.map(
     (signer): MigratedAttestor => ({
@@ -137,19 +143,23 @@ function whyNoBundle(entry: KyvernoAttestor, { roots }: KyvernoVerification): st
   return 'Kyverno requires an issuer and a subject for bundles: set both'
 }
 
-function signersOf(entry: KyvernoAttestor, context: EntryContext, at: Origin): object[] | false {
+function translateSigners(
+  entry: KyvernoAttestor,
+  context: EntryContext,
+  at: Origin,
+): object[] | false {
   const { keys, certificates, keyless = {} } = entry
   if (certificates !== undefined) {
     const { cert, certChain } = certificates
     // Kyverno checks the chain before it reads `ctlog`, and then misses an SCT or the log's key.
     if (cert && certChain) {
-      return unmet(
+      return failClosed(
         at,
         'Kyverno rejects every signature when both cert and certChain are set: keep one',
       )
     }
     if (cert && isOtherHash(entry.signatureAlgorithm)) {
-      return unmet(
+      return failClosed(
         at,
         'signatureAlgorithm is not supported with a certificate: put its public key in keys',
       )
@@ -160,39 +170,39 @@ function signersOf(entry: KyvernoAttestor, context: EntryContext, at: Origin): o
     })
     return [{ certificate }]
   }
-  if (keys === undefined) return keylessOf(keyless, context.verification, at.at('keyless'))
+  if (keys === undefined) return translateKeyless(keyless, context.verification, at.at('keyless'))
   const hash = keys.signatureAlgorithm
   if (isOtherHash(entry.signatureAlgorithm) && entry.signatureAlgorithm !== hash) {
     const message = 'Kyverno reads only the signatureAlgorithm inside keys, and so does this policy'
-    at.at('signatureAlgorithm').tell('note', message)
+    at.at('signatureAlgorithm').report('note', message)
   }
   const { publicKeys, secret, kms = '' } = keys
   const text =
     publicKeys?.trim() || (secret ? `k8s://${secret.namespace ?? ''}/${secret.name}` : kms.trim())
   const [, namespace, name] = /^k8s:\/\/([^/]*)\/(.+)$/.exec(text) ?? []
-  if (name === undefined) return pemBlocks(text).map((key) => ({ key: keyOf(key, hash, at) }))
+  if (name === undefined) return pemBlocks(text).map((key) => ({ key: toCosignKey(key, hash, at) }))
   const entries = context.settings.secret(name, namespace)
   const [first] = pemBlocks(entries?.['cosign.pub'] ?? '')
   const stored = keyFromSecret(name, first, 'cosign.pub', at)
-  return stored !== false && [{ key: keyOf(stored, hash, at) }]
+  return stored !== false && [{ key: toCosignKey(stored, hash, at) }]
 }
 
 function isOtherHash(name: string | undefined): boolean {
   return Boolean(name) && name !== 'sha256'
 }
 
-function keylessOf(
+function translateKeyless(
   keyless: NonNullable<KyvernoAttestor['keyless']>,
   { type, roots }: KyvernoVerification,
   at: Origin,
 ): object[] | false {
   const { issuer, issuerRegExp, subject, subjectRegExp, additionalExtensions = {} } = keyless
   if (roots && !keyless.roots)
-    return unmet(at, 'Kyverno ignores the roots beside attestors: move them here')
+    return failClosed(at, 'Kyverno ignores the roots beside attestors: move them here')
   if (issuer && issuerRegExp)
-    return unmet(at, 'issuer and issuerRegExp are mutually exclusive: keep one')
+    return failClosed(at, 'issuer and issuerRegExp are mutually exclusive: keep one')
   if (Object.values(additionalExtensions).some(hasWildcard)) {
-    return unmet(
+    return failClosed(
       at.at('additionalExtensions'),
       'extensions are compared exactly: use a value without wildcards',
     )
@@ -209,7 +219,7 @@ function keylessOf(
     ...(subjectRegExp || !subject ? [{ subjectRegExp: subjectRegExp || '.*' }] : []),
   ]
   if (!(subject || subjectRegExp) || !(issuer || issuerRegExp)) {
-    at.tell('note', 'without a subject or an issuer any is accepted, as in Kyverno')
+    at.report('note', 'without a subject or an issuer any is accepted, as in Kyverno')
   }
   const fields = given({
     identities: subjects.map((each) => ({ ...issued, ...each })),

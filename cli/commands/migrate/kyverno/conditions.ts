@@ -1,6 +1,6 @@
 import { isRecord } from '#shared/json.ts'
 import { and, not, or, quoted } from '../expression.ts'
-import { type Origin, stringAt, textOf, valueAt } from '../notes.ts'
+import { type Origin, stringAt, toText, valueAt } from '../notes.ts'
 import type { SourceVersion } from '../versions.ts'
 import { fitsCel, hasWildcard } from '../wildcards.ts'
 import { hasVariables } from './shapes.ts'
@@ -42,8 +42,8 @@ export function foldConditions<T>(
 }
 
 /** A key that is one variable with a plain path, and perhaps a default: `{{ a."b/c" || 'd' }}`. */
-export function variableOf(key: unknown): { path: string[]; fallback?: string } | undefined {
-  const found = /^\{\{\s*([^|{}]*?)\s*(?:\|\|\s*'([^'\\]*)'\s*)?\}\}$/.exec(textOf(key))
+export function parseVariable(key: unknown): { path: string[]; fallback?: string } | undefined {
+  const found = /^\{\{\s*([^|{}]*?)\s*(?:\|\|\s*'([^'\\]*)'\s*)?\}\}$/.exec(toText(key))
   const [, written = '', fallback] = found ?? []
   const steps = written.match(/[A-Za-z_]\w*|"[^"\\]+"/g) ?? []
   if (typeof key !== 'string' || steps.length === 0 || steps.join('.') !== written) return undefined
@@ -57,7 +57,7 @@ export function isAmount(text: string): boolean {
 }
 
 /** Lists the strings that a key is compared with. Operators differ in how they read wildcards. */
-export function membersOf(value: unknown): string[] | undefined {
+export function getMembers(value: unknown): string[] | undefined {
   if (!Array.isArray(value) || hasVariables(value)) return undefined
   const texts = value.filter((each) => typeof each === 'string')
   return texts.length === value.length && !texts.some(hasWildcard) ? texts : undefined
@@ -85,7 +85,7 @@ export function predicateCel(
 ) {
   const needed: string[] = []
   const field = (key: unknown) => {
-    const { path = [], fallback } = variableOf(key) ?? {}
+    const { path = [], fallback } = parseVariable(key) ?? {}
     const [first] = path
     if (first === undefined || BUILT_IN.test(first) || taken.includes(first)) return undefined
     if (fallback !== undefined) return undefined
@@ -98,7 +98,7 @@ export function predicateCel(
     if (cel !== undefined) return cel
     const message =
       'this condition cannot be translated exactly: write it in CEL; until then it is false'
-    condition.origin.tell('closed', message)
+    condition.origin.report('closed', message)
     return 'false'
   }
   const cel = and(
@@ -115,14 +115,14 @@ function conditionCel(
 ): string | undefined {
   const order = Object.hasOwn(ORDER, operator) ? ORDER[operator] : undefined
   const [, since] =
-    /^\{\{\s*time_since\(\s*'',\s*'(\{\{.*\}\})',\s*''\s*\)\s*\}\}$/.exec(textOf(key)) ?? []
+    /^\{\{\s*time_since\(\s*'',\s*'(\{\{.*\}\})',\s*''\s*\)\s*\}\}$/.exec(toText(key)) ?? []
   if (since !== undefined) {
     const time = field(since)
-    if (!time || !order || !/^([\d.]+[smh])+$/.test(textOf(value))) return undefined
-    return `time.now() - timestamp(${time}) ${order} duration(${quoted(textOf(value))})`
+    if (!time || !order || !/^([\d.]+[smh])+$/.test(toText(value))) return undefined
+    return `time.now() - timestamp(${time}) ${order} duration(${quoted(toText(value))})`
   }
   const [, pattern, subject] =
-    /^\{\{\s*regex_match\(\s*'([^'{]*)',\s*'(\{\{.*\}\})'\s*\)\s*\}\}$/.exec(textOf(key)) ?? []
+    /^\{\{\s*regex_match\(\s*'([^'{]*)',\s*'(\{\{.*\}\})'\s*\)\s*\}\}$/.exec(toText(key)) ?? []
   if (pattern !== undefined) {
     const text = field(subject)
     if (!text || operator !== 'equal' || typeof value !== 'boolean') return undefined
@@ -161,7 +161,7 @@ function equality(
 
 function membership(cel: string, operator: string, value: unknown): string | undefined {
   const [, quantifier, negation] = /^(any|all)(not)?in$/.exec(operator) ?? []
-  const members = membersOf(value)
+  const members = getMembers(value)
   if (quantifier === undefined || members === undefined) return undefined
   const among = fitsCel('item', members)
   // Kyverno also reads wildcards in the key.

@@ -1,6 +1,6 @@
 import { ADMIN as TESTER } from '../../test/requests.ts'
 import { or } from '../expression.ts'
-import { type Origin, stringAt, textOf, valueAt } from '../notes.ts'
+import { type Origin, stringAt, toText, valueAt } from '../notes.ts'
 import {
   ALWAYS,
   allOf,
@@ -17,7 +17,7 @@ import {
   type SourceSelector,
   selectorTerm,
 } from '../terms.ts'
-import { fits, fitsCel, hasWildcard, instanceOf } from '../wildcards.ts'
+import { createMatchingText, fits, fitsCel, hasWildcard } from '../wildcards.ts'
 import { WORKLOAD_KINDS, WORKLOADS } from '../workloads.ts'
 import type { KyvernoFilter, KyvernoMatch, KyvernoRule } from './shapes.ts'
 
@@ -47,22 +47,26 @@ export function autogenKinds(policy: unknown, rules: readonly unknown[]): string
     .map((filter) => valueAt(filter, 'resources'))
   const isAboutOneObject = descriptions.some((each) => {
     const kinds = listOf(valueAt(each, 'kinds'))
-    const isMixed = kinds.length > 1 && kinds.some((kind) => /(^|\/)Pod$/.test(textOf(kind)))
+    const isMixed = kinds.length > 1 && kinds.some((kind) => /(^|\/)Pod$/.test(toText(kind)))
     const isNamed =
       stringAt(each, 'name') !== undefined || listOf(valueAt(each, 'names')).length > 0
     return isMixed || isNamed || valueAt(each, 'selector') || valueAt(each, 'annotations')
   })
   if (isAboutOneObject) return []
-  const wanted = stringAt(policy, 'metadata', 'annotations', AUTOGEN) ?? 'all'
-  const names = wanted.split(',').map((name) => name.trim())
-  return WORKLOAD_KINDS.filter((kind) => wanted === 'all' || names.includes(kind))
+  const requested = stringAt(policy, 'metadata', 'annotations', AUTOGEN) ?? 'all'
+  const names = requested.split(',').map((name) => name.trim())
+  return WORKLOAD_KINDS.filter((kind) => requested === 'all' || names.includes(kind))
 }
 
 /** `match` and `exclude` of a rule. What has no counterpart matches, and does not exclude. */
-export function scopeOf(rule: KyvernoRule, controllers: readonly string[], at: Origin): RuleScope {
-  const matching = filtersOf(rule.match, at.at('match'))
+export function translateScope(
+  rule: KyvernoRule,
+  controllers: readonly string[],
+  at: Origin,
+): RuleScope {
+  const matching = getFilters(rule.match, at.at('match'))
   const namedIn = ({ resources }: KyvernoFilter) =>
-    resources?.kinds?.length ? resources.kinds.flatMap(workloadsOf) : WORKLOAD_KINDS
+    resources?.kinds?.length ? resources.kinds.flatMap(selectWorkloads) : WORKLOAD_KINDS
   const direct = new Set(matching.filters.flatMap(({ filter }) => namedIn(filter)))
   const isAutogen = direct.has('Pod') && controllers.length > 0
   // For a controller that the rule names itself, an exclusion of Pods is ignored.
@@ -81,7 +85,7 @@ export function scopeOf(rule: KyvernoRule, controllers: readonly string[], at: O
   const selector = more.length === 0 ? only?.filter.resources?.namespaceSelector : undefined
   const isPlain = selector && isValidSelector(selector) && !hasWildcard(JSON.stringify(selector))
   const hoisted = isPlain ? selector : undefined
-  const termOf = ({ filters, join }: ReturnType<typeof filtersOf>, isMatch: boolean) =>
+  const termOf = ({ filters, join }: ReturnType<typeof getFilters>, isMatch: boolean) =>
     join(
       filters.map(({ filter, origin }) => {
         if (isEmpty(filter)) return NEVER
@@ -100,12 +104,12 @@ export function scopeOf(rule: KyvernoRule, controllers: readonly string[], at: O
     metadata: !isAutogen ? 'object' : direct.size === 1 ? 'template' : 'both',
     ...(hoisted && { namespaceSelector: hoisted }),
     match: termOf(matching, true),
-    exclude: negated(termOf(filtersOf(rule.exclude ?? {}, at.at('exclude')), false)),
+    exclude: negated(termOf(getFilters(rule.exclude ?? {}, at.at('exclude')), false)),
   }
 }
 
 /** Of `any`, `all` and the older form without either, only the first that is present is used. */
-function filtersOf({ any = [], all = [], ...plain }: KyvernoMatch, at: Origin) {
+function getFilters({ any = [], all = [], ...plain }: KyvernoMatch, at: Origin) {
   const listed = (name: string, list: readonly KyvernoFilter[]) =>
     list.map((filter, index) => ({ filter, origin: at.at(name, index) }))
   if (any.length > 0) return { filters: listed('any', any), join: anyOf }
@@ -126,7 +130,7 @@ function namesSubresource(selector: string): boolean {
 }
 
 /** The workloads that `[[group/]version/]Kind[/subresource]` selects. */
-function workloadsOf(selector: string): string[] {
+function selectWorkloads(selector: string): string[] {
   const parts = selector.replace(/(?<=[A-Z]\w*)\.(?=[a-z*]+$)/, '/').split('/')
   const upper = parts.findLastIndex((part) => /^[A-Z]/.test(part))
   const at = upper < 0 ? parts.length - 1 : upper
@@ -182,7 +186,7 @@ export function namespaceLabelsTerm(
 ): RequestTerm {
   const invalid = invalidTerm(selector, isMatch, at)
   if (invalid !== undefined) return invalid
-  at.tell('note', 'this selector reads namespaceObject, which needs clusters[].api in the config')
+  at.report('note', 'this selector reads namespaceObject, which needs clusters[].api in the config')
   return selectorTerm('namespaceLabels', selector)
 }
 
@@ -196,7 +200,7 @@ function nameTerm(patterns: readonly string[], isMatch: boolean): RequestTerm {
       ? `${NAMES}.exists(name, ${test})`
       : `${NAMES}.all(name, ${or(["name == ''", test])})`,
     holds: ({ name }) => patterns.some((pattern) => fits(pattern, name)),
-    hints: patterns.map((pattern) => ({ name: instanceOf(pattern) })),
+    hints: patterns.map((pattern) => ({ name: createMatchingText(pattern) })),
   }
 }
 
@@ -232,7 +236,7 @@ function userTerms(filter: KyvernoFilter, isMatch: boolean, at: Origin): Request
 }
 
 function standIn(at: Origin, reason: string, isMatch: boolean): RequestTerm {
-  at.tell(
+  at.report(
     'closed',
     `${reason}; until then this ${isMatch ? 'matches everything' : 'excludes nothing'}`,
   )

@@ -3,10 +3,10 @@ import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
 import { negated, opaque } from '../terms.ts'
 import { enforcedTerm } from './actions.ts'
-import { autogenKinds, scopeOf } from './match.ts'
+import { autogenKinds, translateScope } from './match.ts'
 import { preconditionTerm } from './preconditions.ts'
 import { hasVariables, type KyvernoRule, type KyvernoSpec, ruleShape, specShape } from './shapes.ts'
-import { imagePartOf } from './verification.ts'
+import { translateImagePart } from './verification.ts'
 
 /** What the rules of one policy share. */
 interface Parent {
@@ -17,34 +17,34 @@ interface Parent {
 }
 
 /** One plan for each entry of `verifyImages`; two where its action depends on the namespace. */
-export function kyvernoPlans(root: Origin, settings: MigrationSettings): PolicyPlan[] {
+export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPlan[] {
   const { value } = root.object
   const listed = valueAt(value, 'spec', 'rules')
   if (Array.isArray(listed) && !listed.some(verifiesImages)) {
-    root.at('kind').tell('note', 'no rule has verifyImages: this policy stays with Kyverno')
+    root.at('kind').report('note', 'no rule has verifyImages: this policy stays with Kyverno')
     return []
   }
   const spec = root.at('spec').read(specShape, valueAt(value, 'spec') ?? {})
   const name = stringAt(value, 'metadata', 'name')
   const isNamespaced = value.kind === 'Policy'
   const namespace = stringAt(value, 'metadata', 'namespace') ?? settings.namespace
-  if (name === undefined) root.at('metadata').tell('omitted', 'Required value: name')
+  if (name === undefined) root.at('metadata').report('omitted', 'Required value: name')
   if (isNamespaced && namespace === undefined) {
-    root.at('metadata').tell('omitted', 'this Policy has no namespace: set --namespace')
+    root.at('metadata').report('omitted', 'this Policy has no namespace: set --namespace')
   }
   if (spec?.admission === false) {
-    root.at('spec', 'admission').tell('omitted', 'background scans are not supported')
+    root.at('spec', 'admission').report('omitted', 'background scans are not supported')
   }
   if (spec === undefined || name === undefined || root.notes.length > 0) return []
   if (spec.applyRules === 'One' && spec.rules.length > 1) {
     root
       .at('spec', 'applyRules')
-      .tell('closed', 'every rule applies, not only the first that matches')
+      .report('closed', 'every rule applies, not only the first that matches')
   }
   const rules = spec.rules.flatMap((written, index) => {
     const at = root.at('spec', 'rules', index)
     if (!verifiesImages(written)) {
-      return at.tell('omitted', 'this rule verifies no images: keep it in Kyverno') ?? []
+      return at.report('omitted', 'this rule verifies no images: keep it in Kyverno') ?? []
     }
     const rule = at.read(ruleShape, written)
     return rule !== undefined && isTranslatable(rule, at) ? [{ rule, at }] : []
@@ -67,14 +67,14 @@ function isTranslatable(rule: KyvernoRule, at: Origin): boolean {
   const before = at.notes.length
   if (rule.imageExtractors !== undefined) {
     const message = 'write this rule by hand, with its resources and their images in spec.images'
-    at.at('imageExtractors').tell('omitted', message)
+    at.at('imageExtractors').report('omitted', message)
   }
   for (const field of ['validate', 'mutate', 'generate'] as const) {
     if (Object.keys(rule[field] ?? {}).length === 0) continue
-    at.at(field).tell('omitted', `a rule cannot have both verifyImages and ${field}`)
+    at.at(field).report('omitted', `a rule cannot have both verifyImages and ${field}`)
   }
   if (hasVariables([rule.match, rule.exclude])) {
-    at.at('match').tell('omitted', 'match and exclude cannot have variables')
+    at.at('match').report('omitted', 'match and exclude cannot have variables')
   }
   return at.notes.length === before
 }
@@ -83,12 +83,12 @@ function isTranslatable(rule: KyvernoRule, at: Origin): boolean {
 const LAST_MINOR_WITHOUT_VOLUMES = 19
 
 /** A later release may verify image volumes, and leaving them out would then admit more. */
-function volumesOf(
+function decideVolumes(
   { kyvernoVersion }: MigrationSettings,
   at: Origin,
 ): Pick<PolicyPlan, 'hasVolumes'> {
   if ((kyvernoVersion?.minor ?? 0) <= LAST_MINOR_WITHOUT_VOLUMES) return {}
-  at.tell(
+  at.report(
     'note',
     `image volumes are checked too, since releases after 1.${LAST_MINOR_WITHOUT_VOLUMES} may check them`,
   )
@@ -106,14 +106,22 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
   const hasSeveral = rule.verifyImages.length > 1
   return rule.verifyImages.flatMap((verification, index) => {
     const at = ruleAt.fork()
-    const { kinds, namespaceSelector, match, exclude, metadata } = scopeOf(rule, controllers, at)
+    const { kinds, namespaceSelector, match, exclude, metadata } = translateScope(
+      rule,
+      controllers,
+      at,
+    )
     if (kinds.length === 0) {
       return (
-        ruleAt.at('match').tell('omitted', 'this matches neither Pods nor their controllers') ?? []
+        ruleAt.at('match').report('omitted', 'this matches neither Pods nor their controllers') ??
+        []
       )
     }
     if (context.length > 0)
-      at.at('context').tell('note', 'context is not loaded, so anything that reads it fails closed')
+      at.at('context').report(
+        'note',
+        'context is not loaded, so anything that reads it fails closed',
+      )
     const conditions = {
       match,
       exclude,
@@ -135,8 +143,8 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
       ...(timeoutSeconds && { timeoutSeconds }),
       kinds,
       ...(namespaceSelector && { namespaceSelector }),
-      ...imagePartOf(verification, variables, settings, origin),
-      ...volumesOf(settings, origin),
+      ...translateImagePart(verification, variables, settings, origin),
+      ...decideVolumes(settings, origin),
     }
     const enforced = enforcedTerm(rule, spec, settings.kyvernoVersion, at)
     const base = hasSeveral ? `${name}-${index + 1}` : name

@@ -1,14 +1,14 @@
 import { quoted } from '../expression.ts'
 import type { Origin } from '../notes.ts'
 import { allOf, anyOf, negated, opaque, type RequestTerm, type SampleRequest } from '../terms.ts'
-import { fits, fitsCel, instanceOf } from '../wildcards.ts'
+import { createMatchingText, fits, fitsCel } from '../wildcards.ts'
 import { POD_OF_OBJECT } from '../workloads.ts'
 import {
   foldConditions,
+  getMembers,
   isAmount,
   type KyvernoCondition,
-  membersOf,
-  variableOf,
+  parseVariable,
 } from './conditions.ts'
 import type { MetadataPlace } from './match.ts'
 import { hasVariables } from './shapes.ts'
@@ -26,39 +26,41 @@ interface RequestText {
  */
 export function preconditionTerm(block: unknown, metadata: MetadataPlace, at: Origin): RequestTerm {
   const one = (condition: KyvernoCondition) => {
-    const term = termOf(condition, metadata)
+    const term = toTerm(condition, metadata)
     if (term !== undefined) return term
     const message =
       'this precondition cannot be translated exactly: write it in matchConditions; until then it is treated as true'
-    condition.origin.tell('closed', message)
+    condition.origin.report('closed', message)
     return opaque('true')
   }
   return foldConditions(block ?? [], at, { one, all: allOf, any: anyOf })
 }
 
-function termOf({ key, operator, value }: KyvernoCondition, metadata: MetadataPlace) {
-  const text = textOf(key, metadata)
+function toTerm({ key, operator, value }: KyvernoCondition, metadata: MetadataPlace) {
+  const text = readText(key, metadata)
   if (text === undefined || hasVariables(value)) return undefined
-  const patterns = patternsOf(operator, value, text.cel.includes('?annotations'))
+  const patterns = getPatterns(operator, value, text.cel.includes('?annotations'))
   if (patterns === undefined) return undefined
   const term: RequestTerm = {
     cel: fitsCel(text.cel, patterns),
     holds: (sample) => patterns.some((pattern) => fits(pattern, text.of(sample))),
-    hints: patterns.filter((each) => each !== '').map((each) => text.hint(instanceOf(each))),
+    hints: patterns
+      .filter((each) => each !== '')
+      .map((each) => text.hint(createMatchingText(each))),
   }
   return operator.includes('not') ? negated(term) : term
 }
 
-function patternsOf(operator: string, value: unknown, isFreeText: boolean): string[] | undefined {
+function getPatterns(operator: string, value: unknown, isFreeText: boolean): string[] | undefined {
   // In a look-up, Kyverno reads wildcards in the key too, and an annotation can have them.
-  if (/^(any|all)?(not)?in$/.test(operator)) return isFreeText ? undefined : membersOf(value)
+  if (/^(any|all)?(not)?in$/.test(operator)) return isFreeText ? undefined : getMembers(value)
   if (!/^(not)?equal$/.test(operator) || typeof value !== 'string') return undefined
   // Such a pattern can match a key that Kyverno compares as a quantity.
   return isAmount(value) || /^[-+.\d]*[*?]/.test(value) ? undefined : [value]
 }
 
-function textOf(key: unknown, metadata: MetadataPlace): RequestText | undefined {
-  const { path = [], fallback } = variableOf(key) ?? {}
+function readText(key: unknown, metadata: MetadataPlace): RequestText | undefined {
+  const { path = [], fallback } = parseVariable(key) ?? {}
   const name = path.join('.')
   if (name === 'request.operation') return { cel: name, of: () => 'CREATE', hint: () => ({}) }
   if (name === 'request.namespace' || name === 'request.object.metadata.namespace') {

@@ -1,6 +1,6 @@
 import { indented, not } from '../expression.ts'
 import type { Origin } from '../notes.ts'
-import { everyOf, type MigrationSettings, type PolicyPlan, unmet } from '../plan.ts'
+import { failClosed, type MigrationSettings, type PolicyPlan, requireAll } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
 import { asGlob, fits, fitsCel, isForAnyDigest } from '../wildcards.ts'
 import { setDemand } from './attestors.ts'
@@ -13,14 +13,14 @@ type ImagePart = Pick<
 >
 
 /** What one entry of `verifyImages` says about images. `variables` names the rule's `context`. */
-export function imagePartOf(
+export function translateImagePart(
   verification: KyvernoVerification,
   variables: readonly string[],
   settings: MigrationSettings,
   at: Origin,
 ): ImagePart {
   const { mutateDigest = true, verifyDigest = true } = verification
-  const signed = checksOf(verification, variables, settings, at)
+  const signed = createChecks(verification, variables, settings, at)
   // With attestors, the validations demand more than `required` does.
   const isBare = signed.length === 0 && verification.required !== false
   // Before 1.19, an image that any policy verified satisfies `required`, as it does here.
@@ -28,9 +28,9 @@ export function imagePartOf(
   const reason =
     'since Kyverno 1.19, required without attestors denies: set it to false, or set an older --kyverno-version'
   const checks =
-    isBare && !required ? [{ demand: unmet(at, reason), message: 'not verified' }] : signed
+    isBare && !required ? [{ demand: failClosed(at, reason), message: 'not verified' }] : signed
   // Kyverno skips only the verification, and never `required`.
-  const { included, skipped } = patternsOf(
+  const { included, skipped } = getPatterns(
     isBare ? { ...verification, skipImageReferences: [] } : verification,
     at,
   )
@@ -38,7 +38,7 @@ export function imagePartOf(
   if (credentials !== undefined) {
     const message =
       'credentials and registries without TLS must also be listed under registries in the config'
-    at.at('imageRegistryCredentials').tell('note', message)
+    at.at('imageRegistryCredentials').report('note', message)
   }
   const isDemanding = checks.length > 0 || required
   return {
@@ -49,29 +49,32 @@ export function imagePartOf(
     checks,
     examples: hasVariables([verification.image, verification.imageReferences])
       ? []
-      : examplesOf(included, skipped, isDemanding),
+      : createExamples(included, skipped, isDemanding),
   }
 }
 
-function patternsOf(verification: KyvernoVerification, at: Origin) {
+function getPatterns(verification: KyvernoVerification, at: Origin) {
   const { image, imageReferences = [], skipImageReferences = [], mutateDigest } = verification
   const listed = image ? [...imageReferences, image] : imageReferences
-  if (listed.length === 0) at.tell('omitted', 'Required value: imageReferences')
+  if (listed.length === 0) at.report('omitted', 'Required value: imageReferences')
   if (hasVariables(listed)) {
-    at.tell('closed', 'variables are not substituted: list the images; until then all are matched')
+    at.report(
+      'closed',
+      'variables are not substituted: list the images; until then all are matched',
+    )
   }
   const skipped = skipImageReferences.filter((pattern, index) => {
     const origin = at.at('skipImageReferences', index)
     if (hasVariables(pattern)) {
-      return origin.tell('closed', 'variables are not substituted; until then this skips nothing')
+      return origin.report('closed', 'variables are not substituted; until then this skips nothing')
     }
     if (mutateDigest !== false && (isForAnyDigest(pattern) || mayEndInDigest(pattern))) {
       const message =
         'a pinned tag would match this pattern: turn mutateDigest off; until then it skips nothing'
-      return origin.tell('closed', message)
+      return origin.report('closed', message)
     }
     if (mutateDigest !== false && /:[^/]*$/.test(pattern) && !pattern.includes('@')) {
-      origin.tell('note', 'a pattern with a tag does not skip an image once that is pinned')
+      origin.report('note', 'a pattern with a tag does not skip an image once that is pinned')
     }
     return true
   })
@@ -92,7 +95,7 @@ function mayEndInDigest(pattern: string): boolean {
 }
 
 /** Kyverno adds `docker.io` but no `library`, and drops the tag beside a digest. */
-function nameOf(image: string): string {
+function getMatchedName(image: string): string {
   const full = /^([^/]*[.:A-Z][^/]*|localhost)\//.test(image) ? image : `docker.io/${image}`
   if (full.includes('@')) return full.replace(/:[^/:@]*@/, '@')
   return /:[^/]*$/.test(full) ? full : `${full}:latest`
@@ -110,11 +113,11 @@ function notSkipped(patterns: readonly string[]): string {
   return `![${NAME}].exists(name,\n${indented(fitsCel('name', patterns))})`
 }
 
-function examplesOf(included: string[], skipped: string[], isDemanding: boolean) {
+function createExamples(included: string[], skipped: string[], isDemanding: boolean) {
   const isAmong = (patterns: string[], image: string) =>
-    patterns.some((pattern) => fits(pattern, nameOf(image)))
+    patterns.some((pattern) => fits(pattern, getMatchedName(image)))
   const matched = [...included, ...skipped].flatMap(
-    (pattern) => imagesLike(pattern).find((image) => fits(pattern, nameOf(image))) ?? [],
+    (pattern) => imagesLike(pattern).find((image) => fits(pattern, getMatchedName(image))) ?? [],
   )
   const examples = matched
     .filter((image) => isAmong(included, image))
@@ -127,7 +130,7 @@ function examplesOf(included: string[], skipped: string[], isDemanding: boolean)
   return isListed ? examples : [...examples, { image: `${UNLISTED}:1.0`, isAdmitted: true }]
 }
 
-function checksOf(
+function createChecks(
   verification: KyvernoVerification,
   variables: readonly string[],
   settings: MigrationSettings,
@@ -140,11 +143,11 @@ function checksOf(
       setDemand(set, { verification, settings, ...more }, origin.at('attestors', index)),
     )
   const signers = [...(verification.attestors ?? []), ...(attestations.length > 0 ? [] : older)]
-  const signed = { demand: everyOf(demandOf(signers, at)), message: 'not signed as required' }
+  const signed = { demand: requireAll(demandOf(signers, at)), message: 'not signed as required' }
   if (type === 'SigstoreBundle' && signers.length > 0) {
     const message =
       'Kyverno accepts any attestation in a bundle as a signature; list such types in the annotation countersign.dev/signature-predicate-types'
-    at.at('type').tell('note', message)
+    at.at('type').report('note', message)
   }
   const attested = attestations.map((each, index) => {
     const origin = at.at('attestations', index)
@@ -154,13 +157,13 @@ function checksOf(
     if (sets.length === 0 || kind === '' || hasVariables(kind)) {
       return {
         message,
-        demand: unmet(origin, 'an attestation needs a type and attestors: set both'),
+        demand: failClosed(origin, 'an attestation needs a type and attestors: set both'),
       }
     }
     if (type !== 'Notary' && !/[:/]/.test(kind)) {
       return {
         message,
-        demand: unmet(origin, `${kind} is not an alias in Kyverno: use the type's URI`),
+        demand: failClosed(origin, `${kind} is not an alias in Kyverno: use the type's URI`),
       }
     }
     const condition = predicateCel(
@@ -178,10 +181,10 @@ function checksOf(
       fields: { [type === 'Notary' ? 'referrer' : 'intoto']: { type: kind } },
       ...(condition !== 'true' && { condition }),
     }
-    return { message, demand: everyOf(demandOf(sets, origin, { attestation })) }
+    return { message, demand: requireAll(demandOf(sets, origin, { attestation })) }
   })
   const denied = validate?.deny
-    ? [{ message: 'denied', demand: unmet(at.at('validate'), 'write validate.deny in CEL') }]
+    ? [{ message: 'denied', demand: failClosed(at.at('validate'), 'write validate.deny in CEL') }]
     : []
   return [...(signers.length > 0 ? [signed] : []), ...attested, ...denied]
 }
@@ -189,8 +192,9 @@ function checksOf(
 function acceptsNewest({ newestAttestation }: MigrationSettings, at: Origin): boolean {
   const difference =
     'Kyverno checks every attestation of this type, and Countersign only the newest of each attestor'
-  if (!newestAttestation) return unmet(at, `${difference}: accept that with --newest-attestation`)
-  at.tell('note', `${difference}, so an older one that fails no longer denies`)
+  if (!newestAttestation)
+    return failClosed(at, `${difference}: accept that with --newest-attestation`)
+  at.report('note', `${difference}, so an older one that fails no longer denies`)
   return true
 }
 

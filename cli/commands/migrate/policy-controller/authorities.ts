@@ -10,14 +10,14 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 import type { Origin } from '../notes.ts'
-import { type Demand, everyOf, type MigrationSettings, unmet } from '../plan.ts'
+import { type Demand, failClosed, type MigrationSettings, requireAll } from '../plan.ts'
 import {
   given,
   isPublicSigstore,
   keyFromSecret,
-  keyOf,
   pemBlocks,
   privateSigstore,
+  toCosignKey,
 } from '../signers.ts'
 
 const word = optional(text)
@@ -74,20 +74,23 @@ export function authorityDemand(
 ): Demand {
   const { key, keyless, ctlog, source: [source, ...more] = [], attestations = [] } = authority
   if ([key, keyless, authority.static].filter(Boolean).length !== 1) {
-    return unmet(at, 'an authority needs one of key, keyless and static: name one')
+    return failClosed(at, 'an authority needs one of key, keyless and static: name one')
   }
   if (authority.static !== undefined) return authority.static.action === 'pass'
   if (keyless?.trustRootRef || ctlog?.trustRootRef || authority.rfc3161timestamp?.trustRootRef) {
-    return unmet(at, 'a TrustRoot is not read: write the attestor with trustedRoot or tuf.mirror')
+    return failClosed(
+      at,
+      'a TrustRoot is not read: write the attestor with trustedRoot or tuf.mirror',
+    )
   }
   const bundleError = authority.signatureFormat === 'bundle' && whyNoBundle(authority)
-  if (bundleError) return unmet(at, bundleError)
+  if (bundleError) return failClosed(at, bundleError)
   const own = [keyless?.url, ctlog?.url].find((url) => !isPublicSigstore(url))
-  if (own !== undefined) return unmet(at, privateSigstore(own))
+  if (own !== undefined) return failClosed(at, privateSigstore(own))
   if (more.length > 0)
-    return unmet(at.at('source'), 'only one source is supported: remove the others')
+    return failClosed(at.at('source'), 'only one source is supported: remove the others')
   if (source?.signaturePullSecrets?.length) {
-    at.at('source').tell('note', 'these Secrets must be in registries.secrets of the config')
+    at.at('source').report('note', 'these Secrets must be in registries.secrets of the config')
   }
   const common = given({
     source: given({
@@ -109,9 +112,9 @@ export function authorityDemand(
     fields: { cosign: { ...signer, ...common } },
   }
   if (attestations.length === 0) return { by }
-  return everyOf(
+  return requireAll(
     attestations.map(({ name, predicateType: type, policy }, index) => {
-      if (policy !== undefined) return unmet(at.at('attestations', index, 'policy'), NO_CUE)
+      if (policy !== undefined) return failClosed(at.at('attestations', index, 'policy'), NO_CUE)
       return { by, attestation: { name: name || 'attestation', fields: { intoto: { type } } } }
     }),
   )
@@ -133,8 +136,8 @@ function keySigner(key: NonNullable<Authority['key']>, settings: MigrationSettin
   const text = secretRef === undefined ? kms || data || '' : storedKey(secretRef, settings, at)
   if (text === false) return false
   const [first = '', ...more] = pemBlocks(text)
-  if (more.length > 0) at.tell('note', 'only the first key is used, as in policy-controller')
-  return { key: keyOf(first, hashAlgorithm, at) }
+  if (more.length > 0) at.report('note', 'only the first key is used, as in policy-controller')
+  return { key: toCosignKey(first, hashAlgorithm, at) }
 }
 
 function storedKey(
@@ -148,7 +151,7 @@ function storedKey(
 
 function keylessSigner({ keyless = {} }: Authority, at: Origin) {
   if (keyless['ca-cert'] !== undefined) {
-    return unmet(
+    return failClosed(
       at.at('keyless', 'ca-cert'),
       'policy-controller ignores this CA: to trust it, write keyless.roots',
     )

@@ -12,7 +12,7 @@ import {
 } from '#shared/policy/document/shape.ts'
 import { and, indented, not, or, quoted } from '../expression.ts'
 import { type Origin, stringAt, valueAt } from '../notes.ts'
-import { type MigrationSettings, type PolicyPlan, someOf, unmet } from '../plan.ts'
+import { failClosed, type MigrationSettings, type PolicyPlan, requireSome } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
 import {
   ALWAYS,
@@ -64,12 +64,12 @@ interface Coverage {
 }
 
 /** One plan for each ClusterImagePolicy, and those for the images that none of them matches. */
-export function policyControllerPlans(origins: readonly Origin[], settings: MigrationSettings) {
+export function planPolicyController(origins: readonly Origin[], settings: MigrationSettings) {
   const roots = origins.filter(({ object }) => migratableKind(object.value) === 'policy-controller')
   const [first] = roots
   if (first === undefined) return []
   const rest = first.fork()
-  const made = roots.flatMap((root) => planOf(root, settings) ?? [])
+  const made = roots.flatMap((root) => createPlan(root, settings) ?? [])
   const noMatch = settings.unmatched ?? configuredNoMatch(origins)
   return [...made.map(({ plan }) => plan), ...restPlans(made, noMatch, rest)]
 }
@@ -85,28 +85,29 @@ function configuredNoMatch(origins: readonly Origin[]): string | undefined {
   return (['deny', 'warn', 'allow'] as const).find((value) => values.includes(value))
 }
 
-function planOf(
+function createPlan(
   root: Origin,
   settings: MigrationSettings,
 ): (Coverage & { plan: PolicyPlan }) | undefined {
   const name = stringAt(root.object.value, 'metadata', 'name')
   const spec = root.at('spec').read(specShape, valueAt(root.object.value, 'spec') ?? {})
-  if (name === undefined) return root.at('metadata').tell('omitted', 'Required value: name')
+  if (name === undefined) return root.at('metadata').report('omitted', 'Required value: name')
   if (spec === undefined) return undefined
   const globs = spec.images.map(({ glob }) => fullGlob(glob))
   if (globs.length === 0 || !globs.every((glob) => VALID_GLOB.test(glob))) {
-    return root.at('spec', 'images').tell('omitted', 'policy-controller rejects these globs')
+    return root.at('spec', 'images').report('omitted', 'policy-controller rejects these globs')
   }
   const selectors = spec.match?.map(({ selector = {} }) => selector) ?? []
   if (!selectors.every(isValidSelector) || hasWildcard(JSON.stringify(selectors))) {
-    return root.at('spec', 'match').tell('omitted', 'policy-controller rejects this selector')
+    return root.at('spec', 'match').report('omitted', 'policy-controller rejects this selector')
   }
   const origin = root.fork()
   const at = origin.at('spec')
   const authorities = spec.authorities.map((each, index) =>
     authorityDemand(each, settings, at.at('authorities', index)),
   )
-  const demand = spec.policy === undefined ? someOf(authorities) : unmet(at.at('policy'), NO_CUE)
+  const demand =
+    spec.policy === undefined ? requireSome(authorities) : failClosed(at.at('policy'), NO_CUE)
   const isPassed = authorities.includes(true)
   const reasons = spec.authorities.map(
     (each) => each.static && (each.static.message || 'not allowed'),
@@ -115,7 +116,7 @@ function planOf(
     const advice = adviceOnGlob(glob)
     if (advice === undefined) continue
     const message = `this matches no image, as in policy-controller, which matches it against REGISTRY/REPOSITORY@DIGEST: ${advice}`
-    at.at('images', index).tell('note', message)
+    at.at('images', index).report('note', message)
   }
   const match = matchTerm(spec, at)
   const examples = [...globs, UNLISTED]
@@ -160,7 +161,7 @@ function matchTerm({ match = [] }: Spec, at: Origin): RequestTerm {
           each.group === group && each.resource === resource && /^(v1|\*)$/.test(version ?? ''),
       ).map(({ kind }) => kind)
       if (found.length === 0) {
-        at.at('match', index).tell(
+        at.at('match', index).report(
           'note',
           'group, version and resource name no workload, so this matches nothing',
         )
@@ -195,7 +196,7 @@ function restPlans(
   if (noMatch === undefined) {
     const message =
       'images that no ClusterImagePolicy of this run matches are denied, as by default; if no-match-policy is set, use --unmatched'
-    origin.tell('note', message)
+    origin.report('note', message)
   }
   const sometimes = covered.filter(({ match }) => match.cel !== 'true')
   const filter = not(
@@ -234,7 +235,7 @@ function fullGlob(glob: string): string {
 }
 
 /** `**` is any text, and `*` any without a slash. */
-function regexOf(glob: string): string {
+function toRegex(glob: string): string {
   const parts = glob.split(/(\*+)/)
   const wild = (stars: string) => (stars === '*' ? '[^/]*' : '.*')
   return `^${parts.map((part, index) => (index % 2 === 1 ? wild(part) : escapeRegex(part))).join('')}$`
@@ -248,7 +249,7 @@ function widened(glob: string): string {
 /** Globs are tried on the full name of the pinned image alone, and that has no tag. */
 function matchesGlobs(globs: readonly string[], image: string): boolean {
   const { registry, repository, digest } = parseReference(image)
-  return globs.some((glob) => new RegExp(regexOf(glob)).test(`${registry}/${repository}@${digest}`))
+  return globs.some((glob) => new RegExp(toRegex(glob)).test(`${registry}/${repository}@${digest}`))
 }
 
 const NAME = "image(ref).registry() + '/' + image(ref).repository() + '@' + image(ref).digest()"
@@ -259,7 +260,7 @@ function globsCel(globs: readonly string[]): string {
     globs.map((glob) =>
       /^[^*]*(\*\*)?$/.test(glob)
         ? fitsCel('name', [glob])
-        : `name.matches(${quoted(regexOf(glob))})`,
+        : `name.matches(${quoted(toRegex(glob))})`,
     ),
   )
   return test === 'true' || test === 'false' ? test : `[${NAME}].exists(name,\n${indented(test)})`

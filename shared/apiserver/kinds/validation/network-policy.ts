@@ -1,4 +1,4 @@
-import { Ip, parseIp, prefixOf } from '../../../cel/library/ip.ts'
+import { getPrefix, Ip, parseIp } from '../../../cel/library/ip.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { checkSelector } from './selector.ts'
 import { checkPort, cidrErrors, isCidr, withoutLeadingZeros } from './values.ts'
@@ -61,7 +61,7 @@ function isStrictSubnet(inner: string, outer: string): boolean {
   if (!(small.ip instanceof Ip && large.ip instanceof Ip)) return true
   return (
     small.ip.width === large.ip.width &&
-    prefixOf(small.ip, large.bits) === prefixOf(large.ip, large.bits)
+    getPrefix(small.ip, large.bits) === getPrefix(large.ip, large.bits)
   )
 }
 

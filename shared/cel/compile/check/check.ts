@@ -20,14 +20,14 @@ import {
   INT,
   isDyn,
   isOptional,
-  listOf,
-  mapOf,
   NULL,
-  optionalOf,
   printType,
   STRING,
   sameType,
   type Type,
+  toListType,
+  toMapType,
+  toOptionalType,
   UINT,
   unwrapOptional,
 } from '../type.ts'
@@ -176,7 +176,7 @@ class Checker {
 
   /** The node as a candidate qualified name `a.b.c`; undefined when it cannot be one. */
   #qualifiedName(node: Node): string | undefined {
-    const root = rootOf(node)
+    const root = getRoot(node)
     if (root === undefined || !this.#environment.mayQualify(root)) return undefined
     return this.#local(root) === undefined ? dottedName(node) : undefined
   }
@@ -214,7 +214,7 @@ class Checker {
     const operandType = this.#substitution.apply(this.#typeOf(operand), false)
     const target = unwrapOptional(operandType)
     const type = this.#fieldOf(node, target, field)
-    return optional || isOptional(operandType) ? optionalOf(type) : type
+    return optional || isOptional(operandType) ? toOptionalType(type) : type
   }
 
   #fieldOf(node: Node, target: Type, field: string): Type {
@@ -236,13 +236,13 @@ class Checker {
     }
   }
 
-  #declaredField(typeName: string, field: string, fault: (message: string) => void): Type {
+  #declaredField(typeName: string, field: string, report: (message: string) => void): Type {
     if (!this.#environment.hasFields(typeName)) {
-      fault(`unexpected failed resolution of '${typeName}'`)
+      report(`unexpected failed resolution of '${typeName}'`)
       return ERROR
     }
     const type = this.#environment.field(typeName, field)
-    if (type === undefined) fault(`undefined field '${field}'`)
+    if (type === undefined) report(`undefined field '${field}'`)
     return type ?? ERROR
   }
 
@@ -276,7 +276,7 @@ class Checker {
   }
 
   #functionPrefix(target: Node): string | undefined {
-    const root = rootOf(target)
+    const root = getRoot(target)
     if (root === undefined || !this.#environment.mayQualify(root)) return undefined
     return dottedName(target)
   }
@@ -315,7 +315,7 @@ class Checker {
       if (signature.member !== member) continue
       const base = this.#substitution.reserve(signature.variables)
       if (signature.args.length !== argTypes.length) continue
-      if (!this.#substitution.allAssignable(argTypes, paramsOf(signature, base))) continue
+      if (!this.#substitution.allAssignable(argTypes, getParams(signature, base))) continue
       overloads.push(signature.id)
       const result = this.#substitution.apply(instantiate(signature.result, base), false)
       if (type === undefined) type = result
@@ -347,7 +347,7 @@ class Checker {
       element = this.#joined(element, this.#entryType(checked, optional))
       return checked
     })
-    return this.#typed(node, listOf(element ?? this.#substitution.fresh()))
+    return this.#typed(node, toListType(element ?? this.#substitution.fresh()))
   }
 
   #map(node: MapNode): Node {
@@ -363,14 +363,14 @@ class Checker {
       key = this.#substitution.fresh()
       value = this.#substitution.fresh()
     }
-    return this.#typed(node, mapOf(key, value))
+    return this.#typed(node, toMapType(key, value))
   }
 
   /** The type of an element. One written with `?` must be optional and yields the wrapped type. */
   #entryType(node: Node, optional: boolean): Type {
     const type = this.#typeOf(node)
     if (!optional || isOptional(type)) return optional ? unwrapOptional(type) : type
-    if (!isDyn(type)) this.#mismatch(node, optionalOf(type), type)
+    if (!isDyn(type)) this.#mismatch(node, toOptionalType(type), type)
     return type
   }
 
@@ -407,14 +407,14 @@ class Checker {
 
   #structField(message: Type, field: StructNode['fields'][number]): void {
     field.value = this.check(field.value)
-    const fault = (text: string) =>
+    const report = (text: string) =>
       this.errors.push({ offset: this.#places.ofField(field), message: text })
     const expected =
-      message.kind === 'struct' ? this.#declaredField(message.name, field.name, fault) : ERROR
+      message.kind === 'struct' ? this.#declaredField(message.name, field.name, report) : ERROR
     const type = this.#entryType(field.value, field.optional ?? false)
     if (this.#substitution.assignable(expected, type)) return
     const types = `'${printType(expected)}' but provided type is '${printType(type)}'`
-    fault(`expected type of field '${field.name}' is ${types}`)
+    report(`expected type of field '${field.name}' is ${types}`)
   }
 
   // --- folds
@@ -472,7 +472,7 @@ class Checker {
 }
 
 /** The parameter types of a signature with type variables from `base` on. */
-function paramsOf({ args, variables }: OverloadSignature, base: number): readonly Type[] {
+function getParams({ args, variables }: OverloadSignature, base: number): readonly Type[] {
   return variables === 0 ? args : args.map((arg) => instantiate(arg, base))
 }
 
@@ -486,7 +486,7 @@ function constType(value: (Node & { k: 'const' })['value']): Type {
 }
 
 /** The identifier at the start of `a.b.c`; undefined for anything else. */
-function rootOf(node: Node): string | undefined {
+function getRoot(node: Node): string | undefined {
   let at = node
   while (at.k === 'select' && !at.test) at = at.operand
   return at.k === 'ident' ? at.name : undefined

@@ -1,5 +1,5 @@
 import type { CallNode, Node } from '../../ast.ts'
-import { childrenOf } from '../../tree.ts'
+import { getChildren } from '../../tree.ts'
 import type { Type, TypeKind } from '../type.ts'
 
 /** An error in a `format` call and the node to report it at. */
@@ -124,7 +124,7 @@ function refused(node: Node, { kinds }: Clause, typeOf: (node: Node) => Type): N
 function unprintable(node: Node, typeOf: (node: Node) => Type): Node | undefined {
   const bad = refused(node, STRING_CLAUSE, typeOf)
   if (bad !== undefined || (node.k !== 'list' && node.k !== 'map')) return bad
-  for (const child of childrenOf(node)) {
+  for (const child of getChildren(node)) {
     const found = unprintable(child, typeOf)
     if (found !== undefined) return found
   }

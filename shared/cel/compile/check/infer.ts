@@ -1,5 +1,5 @@
 import { CEL_MAX_TYPE_SIZE } from '../../../limits/cel.ts'
-import { DYN, isDyn, paramOf, sameType, type Type, withParams } from '../type.ts'
+import { DYN, isDyn, sameType, type Type, toParamType, withParams } from '../type.ts'
 
 /** Type comparisons per expression. The largest real policies need a few thousand. */
 const CEL_MAX_TYPE_STEPS = 10_000_000
@@ -24,7 +24,7 @@ export class Substitution {
 
   /** A new, unbound type variable. */
   fresh(): Type {
-    return paramOf(`_var${this.#count}`, this.#count++)
+    return toParamType(`_var${this.#count}`, this.#count++)
   }
 
   /** Allocates `count` type variables and returns the index of the first. */
@@ -186,7 +186,7 @@ function isNullable(type: Type): boolean {
 /** Replaces local type variables (0, 1, …) with those of a substitution, from `base` on. */
 export function instantiate(type: Type, base: number): Type {
   if (!type.open) return type
-  if (type.kind === 'param') return paramOf(`_var${base + type.index}`, base + type.index)
+  if (type.kind === 'param') return toParamType(`_var${base + type.index}`, base + type.index)
   return withParams(
     type,
     type.params.map((param) => instantiate(param, base)),

@@ -16,7 +16,7 @@ export function validate(
   environment: Environment,
 ): readonly CheckError[] {
   const errors: CheckError[] = []
-  const rules = rulesOf(environment, checked, (node, message) => {
+  const rules = getRules(environment, checked, (node, message) => {
     errors.push({ offset: places.of(node), message })
   })
   if (rules.length > 0) {
@@ -30,7 +30,7 @@ export function validate(
 type Report = (node: Node, message: string) => void
 type Rule = (node: Node, ancestors: readonly Node[]) => void
 
-function rulesOf(environment: Environment, checked: CheckResult, report: Report): Rule[] {
+function getRules(environment: Environment, checked: CheckResult, report: Report): Rule[] {
   const { validators } = environment
   const rules: Rule[] = []
   if (validators.has('homogeneous')) rules.push(homogeneousLiterals(checked, report))

@@ -4,7 +4,10 @@ import type { ProfileDeclarations } from '../profiles.ts'
  * Removes what the cel-go version in a Kubernetes release lacks. Unlike versioned libraries, this
  * depends on the running API server even for new expressions (`isNew`).
  */
-export function declaredIn(minor: number, declarations: ProfileDeclarations): ProfileDeclarations {
+export function restrictToRelease(
+  minor: number,
+  declarations: ProfileDeclarations,
+): ProfileDeclarations {
   const absent = [
     ...(minor < 33 ? ['list_first', 'list_last', 'optional_unwrap', 'optional_unwrapOpt'] : []),
     // Declared up to 1.36, where every call of it fails.

@@ -1,4 +1,4 @@
-import { CelError, type CelResult, elementsOf, isInt, sizeOf } from '../../values.ts'
+import { CelError, type CelResult, getElements, getSize, isInt } from '../../values.ts'
 import { Stop } from '../frame.ts'
 import { type CallCost, REGEX, size, TRAVERSAL } from './standard.ts'
 
@@ -10,7 +10,7 @@ const product =
   (args) =>
     1 + Math.floor(size(args, 0) * size(args, 1) * factor)
 
-const resultSize: CallCost = (_args, result) => sizeOf(result) + LIST_RESULT
+const resultSize: CallCost = (_args, result) => getSize(result) + LIST_RESULT
 
 /** A negative depth is an error at run time, and is charged like the default depth of 1. */
 const flatten: CallCost = (args) => {
@@ -27,8 +27,8 @@ const matching = (args: readonly CelResult[]) =>
   Math.ceil((size(args, 0) + 1) * TRAVERSAL * ((size(args, 1) + 1) * REGEX))
 
 const extract: CallCost = (args) => matching(args) + 2
-const extractAll: CallCost = (args, result) => matching(args) + LIST_RESULT + sizeOf(result)
-const replace: CallCost = (args, result) => matching(args) + sizeOf(result)
+const extractAll: CallCost = (args, result) => matching(args) + LIST_RESULT + getSize(result)
+const replace: CallCost = (args, result) => matching(args) + getSize(result)
 
 /** Quadratic cost: 2 for each pair of elements, or 2.1 for strings and bytes. */
 const pairwise =
@@ -43,7 +43,7 @@ const pairwise =
 
 /** The list argument. If it is an error instead, cel-go's cost tracker aborts the evaluation. */
 function listOf(list: CelResult | undefined): readonly CelResult[] {
-  const elements = list === undefined ? undefined : elementsOf(list)
+  const elements = list === undefined ? undefined : getElements(list)
   if (elements !== undefined) return elements
   throw new Stop('evaluation', 'internal error: interface conversion: not a list')
 }

@@ -2,11 +2,11 @@ import { utf8Length } from '../../code-points.ts'
 import {
   type CelResult,
   type CelValue,
+  getSize,
   isList,
   isMap,
   mapEntries,
   Opaque,
-  sizeOf,
 } from '../../values.ts'
 import { extensionCost } from './extensions.ts'
 import {
@@ -68,7 +68,7 @@ const selector: CallCost = (args) => {
   return 10 + scaled(length, TRAVERSAL) + 50 * scaled(length, 0.5)
 }
 
-const join: CallCost = (_args, result) => scaled(sizeOf(result), 2 * TRAVERSAL)
+const join: CallCost = (_args, result) => scaled(getSize(result), 2 * TRAVERSAL)
 
 const validate: CallCost = (args) => {
   const format = args[0]

@@ -1,4 +1,4 @@
-import { type CelResult, Opaque, sizeOf } from '../../values.ts'
+import { type CelResult, getSize, Opaque } from '../../values.ts'
 import { extensionCost } from './extensions.ts'
 import {
   type CallCost,
@@ -26,12 +26,12 @@ const searching = (least: 0 | 1) => (args: readonly CelResult[]) =>
 
 const charAt = calling((args) => reading(args) + 1)
 const search = calling(searching(0))
-const rewrite = calling((args, result) => reading(args) + sizeOf(result))
-const replace = calling((args, result) => searching(1)(args) + sizeOf(result))
+const rewrite = calling((args, result) => reading(args) + getSize(result))
+const replace = calling((args, result) => searching(1)(args) + getSize(result))
 const split = calling(
-  (args, result) => scaled(size(args, 0) + size(args, 1), TRAVERSAL) + LIST + sizeOf(result),
+  (args, result) => scaled(size(args, 0) + size(args, 1), TRAVERSAL) + LIST + getSize(result),
 )
-const join = calling((args, result) => scaled(size(args, 0) + 1, TRAVERSAL) + sizeOf(result))
+const join = calling((args, result) => scaled(size(args, 0) + 1, TRAVERSAL) + getSize(result))
 
 /** The costs of cel-go's newest string library. The API server's older version has none. */
 const STRINGS: Readonly<Record<string, CallCost>> = {

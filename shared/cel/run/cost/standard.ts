@@ -1,5 +1,5 @@
 import { runeCount } from '../../code-points.ts'
-import { type CelResult, sizeOf } from '../../values.ts'
+import { type CelResult, getSize } from '../../values.ts'
 
 /** What a call costs, given its arguments (receiver first, errors included) and its result. */
 export type CallCost = (args: readonly CelResult[], result: CelResult) => number
@@ -25,7 +25,7 @@ export function scaled(size: number, factor: number): number {
 /** cel-go's size of an argument; 1 when there is none. */
 export function size(args: readonly CelResult[], index: number): number {
   const value = args[index]
-  return value === undefined ? 1 : sizeOf(value)
+  return value === undefined ? 1 : getSize(value)
 }
 
 /** `ceil(factor × size of the first argument)`. */
@@ -43,7 +43,7 @@ export function comparisonCost(a: CelResult, b: CelResult): number {
     return scaled(Math.min(runeCount(a), runeCount(b)), TRAVERSAL)
   }
   if (isScalar(a) && isScalar(b)) return 1
-  return scaled(Math.min(sizeOf(a), sizeOf(b)), TRAVERSAL)
+  return scaled(Math.min(getSize(a), getSize(b)), TRAVERSAL)
 }
 
 function isScalar(value: CelResult): boolean {

@@ -8,7 +8,7 @@ import { PlanError } from './node.ts'
 const FUNCTIONS = new WeakMap<Library, ReadonlyMap<string, readonly Implementation[]>>()
 
 /** A library's implementations indexed by function name, cached for each library. */
-function functionsOf(library: Library): ReadonlyMap<string, readonly Implementation[]> {
+function indexFunctions(library: Library): ReadonlyMap<string, readonly Implementation[]> {
   const known = FUNCTIONS.get(library)
   if (known !== undefined) return known
   const made = new Map<string, Implementation[]>()
@@ -30,7 +30,7 @@ export function resolvedOverload(node: CallNode): string | undefined {
  * The implementations a call may dispatch to: the resolved overload, or all of the same name and
  * arity.
  */
-export function candidatesOf(
+export function findCandidates(
   node: CallNode,
   arity: number,
   library: Library,
@@ -40,7 +40,7 @@ export function candidatesOf(
     const impl = library[overload]
     if (impl !== undefined) return [impl]
   }
-  const named = functionsOf(library).get(node.fn) ?? []
+  const named = indexFunctions(library).get(node.fn) ?? []
   return named.filter(({ args }) => args === undefined || args.length === arity)
 }
 

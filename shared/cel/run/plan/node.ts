@@ -21,7 +21,7 @@ export type PlanNode =
   | { kind: 'step'; step: Step }
 
 /** Finishes a planned node as a step. `presenceCost` is the cost of `has()` itself. */
-export function stepOf(planned: PlanNode, presenceCost: 0 | 1): Step {
+export function toStep(planned: PlanNode, presenceCost: 0 | 1): Step {
   if (planned.kind === 'step') return planned.step
   if (planned.kind === 'const') {
     const { value } = planned
@@ -37,6 +37,6 @@ export function stepOf(planned: PlanNode, presenceCost: 0 | 1): Step {
 }
 
 /** Evaluates a step that reads no variables, for constant folding. */
-export function constantOf(step: Step): CelResult {
+export function getConstant(step: Step): CelResult {
   return step(new Frame({}, 0, { limit: Number.POSITIVE_INFINITY }))
 }

@@ -46,9 +46,9 @@ import type { Implementation, Library } from '../implementation.ts'
 import { membershipStep } from '../membership.ts'
 import { Program } from '../program.ts'
 import { regexStep } from '../regex-call.ts'
-import { candidatesOf, libraryCallStep, resolvedOverload } from './call.ts'
+import { findCandidates, libraryCallStep, resolvedOverload } from './call.ts'
 import { planCheckedName, planUncheckedName } from './names.ts'
-import { constantOf, PlanError, type PlanNode, stepOf } from './node.ts'
+import { getConstant, PlanError, type PlanNode, toStep } from './node.ts'
 
 export interface PlanOptions {
   /** Decides whether constants are folded, and what a presence test costs. */
@@ -77,7 +77,7 @@ export function planWith(
 ): PlanResult {
   try {
     const planner = new PlannerClass(options)
-    const step = stepOf(planner.plan(checked.ast), planner.presenceCost)
+    const step = toStep(planner.plan(checked.ast), planner.presenceCost)
     return { ok: true, program: new Program(checked, step, planner.slots) }
   } catch (thrown) {
     if (thrown instanceof PlanError) return { ok: false, message: thrown.message }
@@ -130,7 +130,7 @@ export class Planner {
   }
 
   #step(node: Node): Step {
-    return stepOf(this.plan(node), this.presenceCost)
+    return toStep(this.plan(node), this.presenceCost)
   }
 
   #ident(node: IdentNode): PlanNode {
@@ -157,7 +157,7 @@ export class Planner {
   /** The node as an attribute, so that qualifiers can be appended. */
   #attribute(planned: PlanNode): Attribute {
     if (planned.kind === 'attribute' && planned.test === undefined) return planned.attribute
-    const step = stepOf(planned, this.presenceCost)
+    const step = toStep(planned, this.presenceCost)
     return { root: { kind: 'relative', step }, qualifiers: [] }
   }
 
@@ -177,7 +177,7 @@ export class Planner {
 
   #list(node: ListNode): PlanNode {
     const elements = node.elements.map((element) => this.plan(element))
-    const steps = elements.map((element) => stepOf(element, this.presenceCost))
+    const steps = elements.map((element) => toStep(element, this.presenceCost))
     return this.#foldConstants(elements, listStep(steps, new Set(node.optional)))
   }
 
@@ -188,8 +188,8 @@ export class Planner {
       const value = this.plan(entry.value)
       parts.push(key, value)
       return {
-        key: stepOf(key, this.presenceCost),
-        value: stepOf(value, this.presenceCost),
+        key: toStep(key, this.presenceCost),
+        value: toStep(value, this.presenceCost),
         optional: entry.optional === true,
       }
     })
@@ -201,7 +201,7 @@ export class Planner {
     if (!this.#optimize || !parts.every((part) => part.kind === 'const')) {
       return { kind: 'step', step }
     }
-    return { kind: 'const', value: constantOf(step) }
+    return { kind: 'const', value: getConstant(step) }
   }
 
   #struct(node: StructNode): PlanNode {
@@ -220,7 +220,7 @@ export class Planner {
     const second = node.iterVar2 === undefined ? undefined : this.slots++
     const init = this.plan(node.accuInit)
     const loop = { range: this.#step(node.range), first, second }
-    const read = accumulatorRead(accu, stepOf(init, this.presenceCost))
+    const read = accumulatorRead(accu, toStep(init, this.presenceCost))
     const accuScope = new Map(outer).set(node.accuVar, read)
     const inner = new Map(accuScope).set(node.iterVar, localRead(first))
     if (node.iterVar2 !== undefined && second !== undefined) {
@@ -254,7 +254,7 @@ export class Planner {
       const element = this.plan(shape.element)
       const folded = this.#optimize && element.kind === 'const'
       const cost = { list: folded ? 0 : LIST_COST, add: 1 }
-      return collectStep(loop, gathering, stepOf(element, this.presenceCost), cost)
+      return collectStep(loop, gathering, toStep(element, this.presenceCost), cost)
     }
     const gathering = { predicate, endsAtErrors, initCost: freeInit ? 0 : MAP_COST }
     const [key, value] = shape.entry.map((part) => this.#step(part))
@@ -273,7 +273,7 @@ export class Planner {
     }
     const args = operands.map((operand) => this.plan(operand))
     if (node.fn === '_?_:_') return this.#conditional(args)
-    const steps = args.map((arg) => stepOf(arg, this.presenceCost))
+    const steps = args.map((arg) => toStep(arg, this.presenceCost))
     return this.#operator(node, args, steps) ?? this.#function(node, args, steps)
   }
 
@@ -285,7 +285,7 @@ export class Planner {
     const attribute: Attribute = {
       root: {
         kind: 'conditional',
-        condition: stepOf(condition, this.presenceCost),
+        condition: toStep(condition, this.presenceCost),
         truthy: this.#branch(truthy),
         falsy: this.#branch(falsy),
       },
@@ -300,7 +300,7 @@ export class Planner {
    */
   #branch(planned: PlanNode): Attribute {
     if (planned.kind === 'attribute') return planned.attribute
-    return { root: { kind: 'relative', step: stepOf(planned, this.presenceCost) }, qualifiers: [] }
+    return { root: { kind: 'relative', step: toStep(planned, this.presenceCost) }, qualifiers: [] }
   }
 
   #operator(
@@ -347,7 +347,7 @@ export class Planner {
   }
 
   #function(node: CallNode, args: readonly PlanNode[], steps: readonly Step[]): PlanNode {
-    const candidates = candidatesOf(node, steps.length, this.#options.implementations)
+    const candidates = findCandidates(node, steps.length, this.#options.implementations)
     const cost = this.#cost(node)
     const [impl] = candidates
     if (impl?.regex !== undefined) {
@@ -386,7 +386,7 @@ export class Planner {
 
 /** Folds the conversion of a constant; throws a PlanError if it fails. */
 function foldConversion(step: Step): PlanNode {
-  const value = constantOf(step)
+  const value = getConstant(step)
   if (value instanceof CelError) throw new PlanError(value.message)
   return { kind: 'const', value }
 }

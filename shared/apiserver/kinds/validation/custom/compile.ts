@@ -2,7 +2,7 @@ import { compile, formatIssues } from '../../../../cel/compile/compile.ts'
 import { createEnvironment, type Environment } from '../../../../cel/compile/environment.ts'
 import { kubernetesLibrary } from '../../../../cel/library/extended.ts'
 import { compileRegex } from '../../../../cel/regex/engine.ts'
-import { releasePlan } from '../../../../cel/release/plan.ts'
+import { createReleasePlanner } from '../../../../cel/release/plan.ts'
 import type { Program } from '../../../../cel/run/program.ts'
 import { walk } from '../../../../cel/tree.ts'
 import type { TypeName } from '../../../../cel/types.ts'
@@ -22,7 +22,7 @@ export interface SchemaRule {
 
 interface Release {
   environment: Environment
-  plan: ReturnType<typeof releasePlan>
+  plan: ReturnType<typeof createReleasePlanner>
   rules: WeakMap<JsonObject, SchemaRule[]>
 }
 
@@ -33,7 +33,7 @@ const releases = new Map<number, Release>()
 function releaseOf(minor: number): Release {
   const release = releases.get(minor) ?? {
     environment: createEnvironment({ profile: 'kubernetes', minor, variables: {}, regex }),
-    plan: releasePlan(minor, { implementations: kubernetesLibrary, regex }),
+    plan: createReleasePlanner(minor, { implementations: kubernetesLibrary, regex }),
     rules: new WeakMap(),
   }
   releases.set(minor, release)

@@ -3,7 +3,7 @@ import type { CallNode, Node } from '#shared/cel/ast.ts'
 import { compile, formatIssues } from '#shared/cel/compile/compile.ts'
 import { fn, member, overload } from '#shared/cel/compile/declare/declaration.ts'
 import { createEnvironment, type EnvironmentOptions } from '#shared/cel/compile/environment.ts'
-import { childrenOf } from '#shared/cel/tree.ts'
+import { getChildren } from '#shared/cel/tree.ts'
 import { short } from '#test/shared/cel/short.ts'
 
 const VARIABLES = {
@@ -67,7 +67,7 @@ function overloads(source: string): Record<string, string[]> {
   const found: Record<string, string[]> = {}
   const visit = (node: Node) => {
     if (node.k === 'call') found[node.fn] ??= (node as CallNode).overloads ?? []
-    for (const child of childrenOf(node)) visit(child)
+    for (const child of getChildren(node)) visit(child)
   }
   if (result.ok) visit(result.checked.ast)
   return found

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
-import { childrenOf } from '#shared/cel/tree.ts'
+import { getChildren } from '#shared/cel/tree.ts'
 import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { short } from '#test/shared/cel/short.ts'
 
@@ -359,7 +359,7 @@ describe('ranges', () => {
     const result = parseOnly(source, environment)
     const found: string[] = []
     const visit = (node: Node) => {
-      for (const child of childrenOf(node)) visit(child)
+      for (const child of getChildren(node)) visit(child)
       found.push(source.slice(...node.pos))
     }
     if (result.ok) visit(result.ast)
