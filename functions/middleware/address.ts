@@ -1,4 +1,8 @@
 import type { Bytes } from '#shared/bytes.ts'
+import { parseIpv4, parseIpv6 } from '#shared/ip.ts'
+
+/** The first bytes of `::ffff:a.b.c.d`. */
+const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
 
 /** An IP range: the network address (4 or 16 bytes) and the prefix length. */
 export interface AddressRange {
@@ -11,10 +15,10 @@ export interface AddressRange {
  * gives its four bytes, so that a dual-stack listener and an IPv4 range agree. Zones (`%eth0`) are refused.
  */
 export function parseAddress(text: string): Bytes | undefined {
-  if (!text.includes(':')) return parseV4(text)
-  const bytes = parseV6(text)
-  const mapped = bytes?.every((byte, index) => index >= 12 || byte === (index < 10 ? 0 : 0xff))
-  return mapped ? bytes?.slice(12) : bytes
+  const bytes = text.includes(':') ? parseIpv6(text) : parseIpv4(text)
+  if (typeof bytes === 'string') return undefined
+  const isMapped = bytes.length === 16 && MAPPED_PREFIX.every((byte, at) => bytes[at] === byte)
+  return new Uint8Array(isMapped ? bytes.slice(12) : bytes)
 }
 
 /** Parses a CIDR. Undefined if it is malformed or has host bits set. */
@@ -43,47 +47,4 @@ export function inRange(address: Bytes, range: AddressRange): boolean {
 function mask(bits: number, index: number): number {
   const own = Math.min(8, Math.max(0, bits - index * 8))
   return (0xff << (8 - own)) & 0xff
-}
-
-function parseV4(text: string): Bytes | undefined {
-  const parts = text.split('.')
-  if (parts.length !== 4 || !parts.every((part) => /^(0|[1-9]\d{0,2})$/.test(part)))
-    return undefined
-  const numbers = parts.map(Number)
-  return numbers.some((number) => number > 255) ? undefined : new Uint8Array(numbers)
-}
-
-function parseV6(text: string): Bytes | undefined {
-  const halves = text.split('::')
-  if (halves.length > 2) return undefined
-  const [head, tail] = [
-    parseGroups(halves[0] ?? '', halves.length === 1),
-    parseGroups(halves[1] ?? '', true),
-  ]
-  if (head === undefined || tail === undefined) return undefined
-  const missing = 16 - head.length - tail.length
-  // `::` stands for at least one group; without it nothing may be missing.
-  if (halves.length === 2 ? missing < 2 : missing !== 0) return undefined
-  const bytes = new Uint8Array(16)
-  bytes.set(head)
-  bytes.set(tail, 16 - tail.length)
-  return bytes
-}
-
-/** Bytes of `a:b:c`, the last group possibly a dotted IPv4 address; none for the empty text. */
-function parseGroups(text: string, mayEndInV4: boolean): number[] | undefined {
-  if (text === '') return []
-  const groups = text.split(':')
-  const bytes: number[] = []
-  for (const [index, group] of groups.entries()) {
-    if (mayEndInV4 && index === groups.length - 1 && group.includes('.')) {
-      const v4 = parseV4(group)
-      if (v4 === undefined) return undefined
-      bytes.push(...v4)
-    } else if (/^[0-9a-fA-F]{1,4}$/.test(group)) {
-      const value = Number.parseInt(group, 16)
-      bytes.push(value >> 8, value & 0xff)
-    } else return undefined
-  }
-  return bytes.length <= 16 ? bytes : undefined
 }

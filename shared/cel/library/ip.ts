@@ -1,3 +1,4 @@
+import { parseIpv4, parseIpv6 } from '../../ip.ts'
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, Opaque } from '../values.ts'
 
@@ -53,15 +54,16 @@ function longestZeroRun(groups: readonly number[]): { start: number; end: number
 
 /** Parses an address. Like the API server, it rejects zones and IPv4-mapped IPv6 addresses. */
 export function parseIp(text: string): Ip | CelError {
-  const bits = text.includes(':') ? parseIpv6(text.replace(/%.+$/s, '')) : parseIpv4(text)
-  if (typeof bits === 'string') {
+  const bytes = text.includes(':') ? parseIpv6(text.replace(/%.+$/s, '')) : parseIpv4(text)
+  if (typeof bytes === 'string') {
     return new CelError(
-      `IP Address ${JSON.stringify(text)} parse error during conversion from string: ParseAddr(${JSON.stringify(text)}): ${bits}`,
+      `IP Address ${JSON.stringify(text)} parse error during conversion from string: ParseAddr(${JSON.stringify(text)}): ${bytes}`,
     )
   }
   if (text.includes('%')) {
     return new CelError(`IP address ${JSON.stringify(text)} with zone value is not allowed`)
   }
+  const bits = bytes.reduce((high, byte) => (high << 8n) | BigInt(byte), 0n)
   const ip = new Ip(bits, text.includes(':') ? 128 : 32)
   if (isMapped(ip)) {
     return new CelError(`IPv4-mapped IPv6 address ${JSON.stringify(text)} is not allowed`)
@@ -72,56 +74,6 @@ export function parseIp(text: string): Ip | CelError {
 /** True for `::ffff:a.b.c.d`. */
 function isMapped(ip: Ip): boolean {
   return ip.width === 128 && ip.bits >> 32n === 0xffffn
-}
-
-/** The bits of a dotted address, or an error message. */
-function parseIpv4(text: string): bigint | string {
-  if (!/^[\d.]*$/.test(text) || !text.includes('.')) return 'unable to parse IP'
-  const octets = text.split('.')
-  if (octets.some((octet) => octet === '')) return 'IPv4 field must have at least one digit'
-  if (octets.some((octet) => /^0\d/.test(octet))) return 'IPv4 field has octet with leading zero'
-  if (octets.some((octet) => Number(octet) > 255)) return 'IPv4 field has value >255'
-  if (octets.length !== 4) {
-    return octets.length < 4 ? 'IPv4 address too short' : 'IPv4 address too long'
-  }
-  return octets.reduce((bits, octet) => (bits << 8n) | BigInt(octet), 0n)
-}
-
-/** The bits of an IPv6 address without its zone, or an error message. */
-function parseIpv6(text: string): bigint | string {
-  const halves = text.split('::')
-  if (halves.length > 2) return 'multiple :: in address'
-  const parts: number[][] = []
-  for (const [index, half] of halves.entries()) {
-    const groups = half === '' ? [] : parseGroups(half, index === halves.length - 1)
-    if (typeof groups === 'string') return groups
-    parts.push(groups)
-  }
-  const [head = [], tail = []] = parts
-  const missing = 8 - head.length - tail.length
-  if (halves.length === 1 ? missing !== 0 : missing < 1) {
-    return missing > 0 ? 'address string too short' : 'trailing garbage after address'
-  }
-  const groups = [...head, ...Array<number>(missing).fill(0), ...tail]
-  return groups.reduce((bits, group) => (bits << 16n) | BigInt(group), 0n)
-}
-
-/** Groups between colons; the last may be an IPv4 address and then counts as two. */
-function parseGroups(text: string, last: boolean): number[] | string {
-  const out: number[] = []
-  const fields = text.split(':')
-  for (const [index, field] of fields.entries()) {
-    if (last && index === fields.length - 1 && field.includes('.')) {
-      const bits = parseIpv4(field)
-      if (typeof bits === 'string') return bits
-      out.push(Number(bits >> 16n), Number(bits & 0xffffn))
-    } else if (!/^[0-9a-f]{1,4}$/i.test(field)) {
-      return field.length > 4
-        ? 'each group must have 4 or less digits'
-        : 'each colon-separated field must have at least one digit'
-    } else out.push(Number.parseInt(field, 16))
-  }
-  return out
 }
 
 /** The leading `count` bits of an address. */
