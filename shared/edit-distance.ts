@@ -17,7 +17,8 @@ const MAX_MISSPELLING_EDITS = 2
 
 /** The end of a message about an unknown name. Empty if no known one is near. */
 export function didYouMean(name: string, known: readonly string[]): string {
-  const near = misspelt(name, known)
+  // Webhook names are qualified, and users often type only their first part.
+  const near = misspelt(name, known) ?? known.find((each) => each.startsWith(`${name}.`))
   return near === undefined ? '' : `; did you mean "${near}"?`
 }
 

@@ -1,6 +1,5 @@
 import { countErrors } from '#cli/files/errors.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
-import { editDistance } from '#shared/edit-distance.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 
@@ -24,21 +23,6 @@ export function throwIfErrors(found: readonly InputError[]): void {
   }))
   const first = found.length > errors.length ? `; the first ${errors.length}:` : ''
   throw new CommandError(`${countErrors(found)}${first}`, { errors })
-}
-
-/** Comparing names takes quadratic time, and their start is enough to rank them. */
-const COMPARED_CHARS = 100
-
-/** Returns a "did you mean" suffix with the closest known name. */
-export function suggestion(wanted: string, known: readonly string[]): string {
-  const ranked = known.map((name) => ({
-    name,
-    distance: name.includes(wanted)
-      ? 0
-      : editDistance(name.slice(0, COMPARED_CHARS), wanted.slice(0, COMPARED_CHARS)),
-  }))
-  const [nearest] = ranked.sort((a, b) => a.distance - b.distance)
-  return nearest === undefined ? '' : `; the closest is ${nearest.name}`
 }
 
 /** Throws `CommandError` after SIGINT or SIGTERM, because a partial run has no verdict. */

@@ -13,6 +13,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { kmsFrom } from '#functions/adapters/ports.ts'
 import { hashed } from '#functions/deployment/create.ts'
 import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
+import { counted } from '#shared/apiserver/display/numbers.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { policyKey, policyKeys } from '#shared/policy/types.ts'
 import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
@@ -103,12 +104,12 @@ async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
   const { pinKeys } = await import('#cli/common/pin-keys.ts')
   const deployment = await pinKeys(read, { kms: kmsFrom({ env: io.env }), now: Date.now })
   const { fetchedAt = '', keys = [] } = deployment.config.kms.pinned ?? {}
+  const pinned = countAndList(
+    keys.map(({ keyId }) => keyId),
+    'key',
+  )
   io.err(
-    `pinned ${counted(
-      keys.map(({ keyId }) => keyId),
-      'key',
-      'keys',
-    )} as of ${fetchedAt}: a key that is disabled later stays trusted until the next build\n`,
+    `pinned ${pinned} as of ${fetchedAt}: a key that is disabled later stays trusted until the next build\n`,
   )
   return deployment
 }
@@ -144,7 +145,7 @@ interface BuildData {
 
 function text(io: Io, { deployment, policies, clusters, bundles, cel = [] }: BuildData): string {
   const { bold, dim } = io.colors
-  const head = `deployment ${deployment.slice(0, 12)}: ${counted(policies, 'policy', 'policies')}, ${counted(clusters, 'cluster', 'clusters')}`
+  const head = `deployment ${deployment.slice(0, 12)}: ${countAndList(policies, 'policy', 'policies')}, ${countAndList(clusters, 'cluster')}`
   const rows = bundles.map((bundle) => row(io, bundle))
   const size = kilobytes(bundles[0]?.deploymentBytes ?? 0)
   const legend = `start: loaded at the start; ahead: loaded with it; all: with the chunks that are loaded when first needed; the deployment adds ${size}`
@@ -182,8 +183,8 @@ function limit(bytes: number | undefined): string {
   return bytes === undefined ? '' : ` of ${kilobytes(bytes)}`
 }
 
-function counted(items: readonly string[], one: string, many: string): string {
-  return `${items.length} ${items.length === 1 ? one : many} (${items.join(', ')})`
+function countAndList(items: readonly string[], one: string, many?: string): string {
+  return `${counted(items.length, one, many)} (${items.join(', ')})`
 }
 
 const HELP = `

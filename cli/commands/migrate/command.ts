@@ -102,7 +102,7 @@ function formatReport(
   { out, dryRun }: MigrateOptions,
 ): string {
   const count = (level: NoteLevel) => notes.filter((note) => note.level === level).length
-  const made = policies.length === 1 ? '1 policy' : `${policies.length} policies`
+  const made = counted(policies.length, 'policy', 'policies')
   const hasTests = !dryRun && policies.some(({ cases }) => cases > 0)
   const lines = [
     ...notes.map(formatNote),

@@ -1,8 +1,9 @@
-import { badInput, suggestion } from '#cli/common/errors.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { createHttpsClient } from '#cli/http/webhook-client.ts'
 import type { ClusterState } from '#shared/apiserver/context.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
+import { didYouMean } from '#shared/edit-distance.ts'
 import { isJsonObject } from '#shared/json.ts'
 import { readCaBundle } from '../webhooks/ca.ts'
 import { type GivenHook, parseServiceUrl } from './hooks.ts'
@@ -90,7 +91,7 @@ function getForward(
   }
   const known = hooks.flatMap((hook) => hook.service ?? [])
   if (!known.includes(service))
-    throw badInput(`--service: no webhook calls ${service}${suggestion(service, known)}`)
+    throw badInput(`--service: no webhook calls ${service}${didYouMean(service, known)}`)
   const { hostname, port } = new URL(`https://${address}`)
   return [service, { host: hostname, port: Number(port || 443) }]
 }

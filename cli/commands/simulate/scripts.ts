@@ -1,8 +1,9 @@
-import { badInput, suggestion, throwIfErrors } from '#cli/common/errors.ts'
+import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
 import { readAnswers, SHORTHANDS, shorthandAnswer } from '#shared/apiserver/input/answers.ts'
+import { didYouMean } from '#shared/edit-distance.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import type { GivenHook } from './hooks.ts'
 import type { SimulateOptions } from './options.ts'
@@ -47,5 +48,5 @@ function isKnown(name: string, names: readonly string[]): boolean {
 }
 
 function noSuchWebhook(name: string, names: readonly string[]): string {
-  return `no webhook is named ${name}${suggestion(name, names)}`
+  return `no webhook is named ${name}${didYouMean(name, names)}`
 }

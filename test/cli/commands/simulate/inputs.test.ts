@@ -149,7 +149,7 @@ describe('bad input', () => {
       [webhooks('Validating', { name: 'a.b.c', sideEffects: 'Few' })],
     ],
     ['@x', 'differs from another of the same name', [webhooks('Mutating')]],
-    ['--answer inject=deny', 'no webhook is named inject; the closest is inject.example.com'],
+    ['--answer inject=deny', 'no webhook is named inject; did you mean "inject.example.com"?'],
     ['--answer *=maybe', "expected a webhook's name, = and allow"],
     ['--answers @x', 'x:1:1 no webhook is named other', 'other: allow'],
     ['--service mesh/other=localhost:1', 'no webhook calls mesh/other'],
