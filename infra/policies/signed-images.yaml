@@ -1,13 +1,14 @@
-# Every image of a Pod or workload, in a container or a volume, is signed by the release key. The workloads are listed because
-# Kyverno's autogen does not apply to a policy that also names pods/ephemeralcontainers.
+# Every image of a Pod or workload, in a container or a volume, must be signed with the release key.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
   name: signed-images
 spec:
+  # Deny rejects unsigned images. Audit admits them and reports them in audit annotations and logs.
   validationActions: [Deny]
   failurePolicy: Fail
   matchConstraints:
+    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -23,18 +24,18 @@ spec:
         operations: [CREATE, UPDATE]
         resources: [cronjobs, jobs]
   matchConditions:
-    # An update that leaves the Pod's spec or template alone runs nothing new. Under Deny the API server tests this itself, so
-    # scaling and removing a finalizer also work while the functions are down. On creation, Kyverno has an empty
-    # oldObject in place of null.
+    # Skip updates that do not change the Pod spec or template. With Deny, the API server evaluates
+    # this condition itself, so scaling and removing finalizers work while the webhooks are down.
+    # On creation, Kyverno passes an empty oldObject instead of null.
     - name: something-new-runs
       expression: >-
         oldObject == null || !has(oldObject.spec) ||
         object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
-  # Images this policy is about. Others are not looked at, so start with everything.
+  # Only matching images are checked. To limit the policy to your registry, use ghcr.io/your-org/*.
   matchImageReferences:
     - glob: "*"
-  # Containers, init containers and ephemeral containers are found without help; image volumes are not.
+  # Containers of every kind are found automatically. Image volumes must be listed.
   images:
     - name: volumes
       expression: >-
@@ -48,7 +49,7 @@ spec:
         key:
           kms: awskms:///alias/countersign-release
         ctlog:
-          # Signatures are checked against the key alone; nothing is looked up in a transparency log.
+          # Check the key only, without a transparency log.
           insecureIgnoreTlog: true
   variables:
     # images has a list for each kind of container, and one for the volumes.
@@ -59,4 +60,4 @@ spec:
   validations:
     - expression: variables.unsigned.size() == 0
       message: an image is not signed by the release key
-      messageExpression: '"not signed by the release key: " + variables.unsigned.join(", ")'
+      messageExpression: '"not signed by the release key: " + variables.unsigned.distinct().join(", ")'

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { imagesOf } from '#cli/commands/demo/pod.ts'
+import { listImages } from '#cli/commands/demo/pod.ts'
 import { type Admission, createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import { localSigner } from '#cli/emulators/publish/signer.ts'
@@ -110,7 +110,7 @@ describe.each([
       const admission = await create(image[by], { mutating })
       expect(admission).toMatchObject({ allowed: true, message: '', warnings: [] })
       expect(auditOf(admission)).not.toMatch(/fail|error/)
-      expect(imagesOf(admission.object)).toEqual([image.pinned])
+      expect(listImages(admission.object)).toEqual([image.pinned])
       // Not counted at the registry: mutate's search of the other layout may still be on its way.
       const { seal, calls } = await recordOf(admission)
       expect([seal, calls.registry === 0]).toEqual([mutating ? 'open' : 'absent', mutating])

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { policyText } from '#cli/commands/init/files.ts'
+import { renderPolicy } from '#cli/commands/init/policy.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
@@ -108,7 +108,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
       await passes(countersign(`sign ${image} --key P-256.key --layout ${layout}`, { env }))
       const publicKey = readFileSync(path.join(workspace.folder, 'P-256.pub'), 'utf8')
       const source = `$&\n        source: {repository: "${env.COSIGN_REPOSITORY}"}`
-      workspace.write('policy.yaml', policyText({ publicKey }).replace('cosign:', source))
+      workspace.write('policy.yaml', renderPolicy({ publicKey }).replace('cosign:', source))
       await passes(countersign(`verify ${image} --policy policy.yaml`))
       // cosign looks for bundles in another repository from 3.1 on.
       if (layout === 'tag') await passes(cosign(3, `verify ${image} ${UNLOGGED}`, env))

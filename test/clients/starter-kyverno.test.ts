@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { policyText } from '#cli/commands/init/files.ts'
+import { renderPolicy } from '#cli/commands/init/policy.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pem, type Workload } from '#test/cli/commands/migrate/world.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
@@ -37,7 +37,7 @@ describe.skipIf(LACKS_SIGNERS || isMissing('kyverno'))("init's policy in Kyverno
       }),
     )
     // Kyverno asks Sigstore's TUF repository before it verifies, so the name stands in for the signature.
-    const text = policyText({ publicKey: pem('a') })
+    const text = renderPolicy({ publicKey: pem('a') })
     const policy = parse(
       text.replace(/verifyImageSignatures.* == 0/, 'image.contains("/unsigned")'),
     )

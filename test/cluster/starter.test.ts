@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { policyText } from '#cli/commands/init/files.ts'
+import { renderPolicy } from '#cli/commands/init/policy.ts'
 import { type KubeObject, pod, type Spec, type Workload, workload } from './parts/objects.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 
@@ -22,7 +22,7 @@ const KINDS: Workload[] = [
 /** The policy that `init` writes, for the key of the suite. */
 function starter(action: string): object {
   const publicKey = readFileSync(path.join(stage.workspace.folder, 'team.pub'), 'utf8')
-  return parse(policyText({ publicKey }).replace('Actions: [Audit]', `Actions: [${action}]`))
+  return parse(renderPolicy({ publicKey }).replace('Actions: [Audit]', `Actions: [${action}]`))
 }
 
 function podSpecOf({ spec }: { spec: Spec }): Spec {

@@ -1,6 +1,6 @@
 import path from 'node:path'
 // A page of the user's project, not of ours.
-import { STEPS_FILE } from '#cli/commands/init/targets/parts.ts'
+import { STEPS_FILE } from '#cli/commands/init/files.ts'
 
 /** The texts of a project by their paths from its root. */
 export type Project = ReadonlyMap<string, string>

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { reviewPolicy } from '#cli/commands/demo/review-policy.ts'
+import { toReviewPolicy } from '#cli/commands/demo/policies.ts'
 import { POLICY_FILE } from '#cli/commands/init/files.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import { handlerStatuses, type OwnRepository, ownRepository } from './project.ts'
@@ -131,7 +131,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml of a checkout'), () => {
       const repository = await ownRepository()
       const { folder, succeeds, read } = repository
       await succeeds('rm README.md && countersign init --key')
-      await writeFile(path.join(folder, POLICY_FILE), reviewPolicy(await read(POLICY_FILE)))
+      await writeFile(path.join(folder, POLICY_FILE), toReviewPolicy(await read(POLICY_FILE)))
       await succeeds("echo '    imageReview: true' >> countersign.yaml && countersign build")
       const environment = 'outcomes: {key: {secrets: [{id: a, env: AWS_SEAL}]}}'
       await succeeds(

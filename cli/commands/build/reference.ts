@@ -12,8 +12,7 @@ import { podRequest } from '#shared/admission/image-review.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { POLICY_FILE, POLICY_TEXT } from '../demo/policy.ts'
-import { REVIEWED_POLICY, reviewPolicy } from '../demo/review-policy.ts'
+import { POLICY_FILE, POLICY_TEXT, REVIEWED_POLICY, toReviewPolicy } from '../demo/policies.ts'
 
 /**
  * The deployment that cold starts are timed with: the shipped policy with a PEM key, a secret as
@@ -94,7 +93,7 @@ async function describeProject(
   const text = POLICY_TEXT.replace(/kms: awskms:.*/, `data: ${JSON.stringify(pem)}`)
   const files = [
     { name: POLICY_FILE, text },
-    { name: 'reviewed.yaml', text: reviewPolicy(text) },
+    { name: 'reviewed.yaml', text: toReviewPolicy(text) },
   ]
   const imageReview = { policies: [REVIEWED_POLICY] }
   const config = {

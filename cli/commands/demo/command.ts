@@ -3,10 +3,13 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import { admissionData, scenarioText, type TextOptions } from './report.ts'
-import { type Played, play, type Scenario } from './scenario.ts'
-import { SCENARIOS } from './scenarios/all.ts'
-import { openStage, type Stage } from './stage.ts'
+import { startEnvironment } from './environment.ts'
+import { type Detail, formatScenario, toScenarioData } from './report.ts'
+import { runScenario, type Scenario, type ScenarioResult } from './scenario.ts'
+import { ATTACKS } from './scenarios/attacks.ts'
+import { OUTAGES } from './scenarios/outages.ts'
+import { POLICIES } from './scenarios/policies.ts'
+import { SIGNATURES } from './scenarios/signatures.ts'
 
 interface DemoOptions {
   scenario?: string[]
@@ -14,117 +17,96 @@ interface DemoOptions {
   output: Format
 }
 
-/** `countersign demo`: runs end-to-end scenarios against in-process emulators. */
+/** These scenarios run first and are printed in full by default. */
+const FEATURED = ['signed', 'unsigned', 'forged-outcome']
+
+export const SCENARIOS = [...SIGNATURES, ...POLICIES, ...ATTACKS, ...OUTAGES].sort(
+  (a, b) => Number(FEATURED.includes(b.name)) - Number(FEATURED.includes(a.name)),
+)
+
+/** `countersign demo` runs end-to-end scenarios against in-process emulators. */
 export function demoCommand(cli: Cli): Command {
   return new Command('demo')
     .description('Run admission scenarios against an embedded registry, KMS and API server.')
-    .option('-s, --scenario <name...>', 'run only these scenarios')
-    .option('-v, --verbose', 'show whole requests and answers')
+    .option('-s, --scenario <name...>', 'run only these scenarios, and print them in full')
+    .option('-v, --verbose', 'print every scenario in full; with --scenario, also the HTTP bodies')
     .addOption(formatOption())
-    .addHelpText('after', help())
-    .action(cli.action('demo', (options: DemoOptions) => demo(cli.io, options)))
+    .addHelpText('after', formatHelp())
+    .action(
+      cli.action('demo', async (options: DemoOptions) =>
+        runDemo(cli.io, selectScenarios(options.scenario), options),
+      ),
+    )
 }
 
-async function demo(io: Io, options: DemoOptions): Promise<ExitCode> {
-  return playScenarios(io, chosenScenarios(options.scenario), options)
-}
-
-/** Runs scenarios on a fresh stage and prints them. Returns 1 if any assertion fails. */
-export async function playScenarios(
-  io: Io,
-  scenarios: readonly Scenario[],
-  options: Pick<DemoOptions, 'output' | 'verbose'>,
-): Promise<ExitCode> {
-  const started = performance.now()
-  const stage = await openStage()
-  try {
-    const played = await playAll(io, stage, scenarios, options)
-    const ok = played.every((one) => one.ok)
-    const ms = Math.round(performance.now() - started)
-    if (options.output === 'text') io.out(summaryText(io, played, ms))
-    else print(io, options.output, demoData(played, ms), () => '')
-    return ok ? 0 : 1
-  } finally {
-    await stage.close()
-  }
-}
-
-function chosenScenarios(names: readonly string[] | undefined): readonly Scenario[] {
+function selectScenarios(names: readonly string[] | undefined): readonly Scenario[] {
   if (names === undefined) return SCENARIOS
   const known = SCENARIOS.map(({ name }) => name)
   const unknown = names.filter((name) => !known.includes(name))
   if (unknown.length > 0) {
-    const message = `no scenario ${unknown.join(', ')}; there are ${known.join(', ')}`
+    const message = `unknown scenario ${unknown.join(', ')}; choose from ${known.join(', ')}`
     throw new CommandError(message)
   }
   return SCENARIOS.filter(({ name }) => names.includes(name))
 }
 
-/** Runs scenarios sequentially; text output is printed as each one finishes. */
-async function playAll(
+/** Runs the scenarios in a new environment and prints them. Returns 1 if any check fails. */
+export async function runDemo(
   io: Io,
-  stage: Stage,
   scenarios: readonly Scenario[],
-  options: Pick<DemoOptions, 'output' | 'verbose'>,
-): Promise<Played[]> {
-  const layout: TextOptions = { columns: io.columns, verbose: options.verbose === true }
-  const played: Played[] = []
-  if (options.output === 'text')
-    io.out(`${stage.description.map((line) => io.colors.dim(line)).join('\n')}\n\n`)
-  for (const scenario of scenarios) {
-    const one = await play(scenario, stage)
-    if (options.output === 'text') io.out(scenarioText(io, one, layout))
-    played.push(one)
+  options: DemoOptions,
+): Promise<ExitCode> {
+  const started = performance.now()
+  const isText = options.output === 'text'
+  const env = await startEnvironment()
+  try {
+    if (isText) io.out(`${env.description.map(io.colors.dim).join('\n')}\n\n`)
+    const results: ScenarioResult[] = []
+    for (const scenario of scenarios) {
+      const result = await runScenario(scenario, env)
+      if (isText) io.out(formatScenario(io, result, chooseDetail(result, options)))
+      results.push(result)
+    }
+    const ok = results.every((result) => result.ok)
+    const ms = Math.round(performance.now() - started)
+    const data = { ok, ms, scenarios: results.map(toScenarioData) }
+    const gap = options.scenario || options.verbose ? '' : '\n'
+    print(io, options.output, data, () => gap + formatSummary(io, results, ms))
+    return ok ? 0 : 1
+  } finally {
+    await env.close()
   }
-  return played
 }
 
-function summaryText(io: Io, played: readonly Played[], ms: number): string {
+function chooseDetail({ name, ok }: ScenarioResult, { scenario, verbose }: DemoOptions): Detail {
+  if (scenario && verbose) return 'bodies'
+  return scenario || verbose || !ok || FEATURED.includes(name) ? 'steps' : 'heading'
+}
+
+function formatSummary(io: Io, results: readonly ScenarioResult[], ms: number): string {
   const { bold, green, red } = io.colors
-  const wrong = played.filter(({ ok }) => !ok).map(({ name }) => name)
-  const seconds = (ms / 1000).toFixed(1)
-  const verdict =
-    wrong.length === 0
-      ? green(
-          `${counted(played.length, 'scenario')} in ${seconds} s, every verdict is the right one.`,
-        )
-      : red(
-          `${wrong.length} of ${counted(played.length, 'scenario')} came out wrong: ${wrong.join(', ')}`,
-        )
-  return `${bold(verdict)}\n${NEXT}`
-}
+  const failed = results.filter(({ ok }) => !ok).map(({ name }) => name)
+  const total = counted(results.length, 'scenario')
+  const summary =
+    failed.length === 0
+      ? green(`${total} passed in ${(ms / 1000).toFixed(1)} s.`)
+      : red(`${failed.length} of ${total} failed: ${failed.join(', ')}`)
+  return `${bold(summary)}
 
-function demoData(played: readonly Played[], ms: number): object {
-  return {
-    ok: played.every(({ ok }) => ok),
-    ms,
-    scenarios: played.map(({ acts, ...one }) => ({
-      ...one,
-      acts: acts.map(({ sent, checks, admission }) => ({
-        sent,
-        checks,
-        ...admissionData(admission),
-      })),
-    })),
-  }
-}
-
-const NEXT = `
 Next:
-  countersign dev                        serve your own policies over TLS and watch them
-  countersign tokens new --cluster NAME  let a cluster in
-  countersign build                      bundles for AWS Lambda and Cloudflare Workers
-  README.md, "Quick start"               the way to a real cluster
+  countersign demo --verbose  print every scenario in full
+  countersign init --key      create a project with a test key
+  countersign dev             serve its webhooks on this machine
 `
+}
 
-function help(): string {
+function formatHelp(): string {
   const width = Math.max(...SCENARIOS.map(({ name }) => name.length))
-  const list = SCENARIOS.map(({ name, title }) => `  ${name.padEnd(width)}  ${title}`).join('\n')
   return `
 Scenarios:
-${list}
+${SCENARIOS.map(({ name, title }) => `  ${name.padEnd(width)}  ${title}`).join('\n')}
 
-Exit codes: 0 every verdict is the right one, 1 one is not, 2 bad usage.
+Exit codes: 0 all scenarios passed, 1 a scenario failed, 2 bad usage.
 
 Examples:
   $ countersign demo

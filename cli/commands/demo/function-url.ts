@@ -7,22 +7,22 @@ const HEADERS = ['authorization', 'content-type', 'traceparent']
 /** Emulates a Lambda Function URL: maps each request to an event and the result to a response. */
 export function functionUrl(invoke: (event: HttpEvent) => Promise<HttpResult>): App {
   return {
-    async fetch({ method, url, headers: given }, { body: sent, address = '' }) {
+    async fetch({ method, url, headers: received }, { body: sent, address = '' }) {
       const { pathname, search } = new URL(url)
       const { statusCode, headers, body } = await invoke({
         version: '2.0',
         rawPath: pathname,
         rawQueryString: search.slice(1),
-        headers: Object.fromEntries(HEADERS.map((name) => [name, given.get(name) ?? undefined])),
+        headers: Object.fromEntries(HEADERS.map((name) => [name, received.get(name) ?? undefined])),
         requestContext: { http: { method, sourceIp: address } },
-        body: await textOf(sent),
+        body: await readText(sent),
       })
       return { status: statusCode, headers, body }
     },
   }
 }
 
-async function textOf(body: Bindings['body']): Promise<string> {
+async function readText(body: Bindings['body']): Promise<string> {
   if (typeof body !== 'function') return Buffer.from(body).toString()
   const chunks: Uint8Array[] = []
   await body((chunk) => chunks.push(chunk) > 0, new AbortController().signal)

@@ -10,9 +10,9 @@ import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import { type BundleName, bundleFunctions } from '../build/functions.ts'
 import { functionUrl } from './function-url.ts'
-import { type LambdaProcess, lendProcess } from './lambda-process.ts'
+import { type LambdaProcess, patchProcess } from './lambda-process.ts'
 
-/** The Lambda bundles of a deployment, as `countersign build` writes them. */
+/** The Lambda functions of a deployment, as `countersign build` writes them. */
 export interface BuiltFunctions {
   /** Starts fresh instances with empty caches. `preloaded` also imports all lazy chunks. */
   start(options?: { preloaded?: boolean }): Promise<RunningFunctions>
@@ -21,12 +21,12 @@ export interface BuiltFunctions {
 
 /** The running functions, each with its own module state, served over TLS. */
 export interface RunningFunctions {
-  /** `https://127.0.0.1:<port>` of each. */
+  /** Each URL is `https://127.0.0.1:<port>`. */
   mutate: string
   validate: string
   imageReview: string
-  /** The log record of an answered review, by the uid of its request. */
-  record(uid: string): Readonly<Record<string, unknown>> | undefined
+  /** Finds the log record of a request. */
+  findLogRecord(uid: string): Readonly<Record<string, unknown>> | undefined
   close(): Promise<void>
 }
 
@@ -38,10 +38,10 @@ export async function buildFunctions(
   { certificates, env }: { certificates: DevCertificates; env: NodeJS.ProcessEnv },
 ): Promise<BuiltFunctions> {
   const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-demo-'))
-  const lent = lendProcess(env)
+  const patched = patchProcess(env)
   const remove = () => {
     process.off('exit', remove)
-    lent.restore()
+    patched.restore()
     rmSync(outDir, { recursive: true, force: true })
   }
   // A reader that stops early, as `| head` does, ends the process at once.
@@ -53,21 +53,21 @@ export async function buildFunctions(
     throw thrown
   }
   return {
-    start: ({ preloaded = false } = {}) => startFunctions(outDir, lent, certificates, preloaded),
+    start: ({ preloaded = false } = {}) => startFunctions(outDir, patched, certificates, preloaded),
     remove,
   }
 }
 
 async function startFunctions(
   outDir: string,
-  lent: LambdaProcess,
+  patched: LambdaProcess,
   tls: DevCertificates,
   preloaded: boolean,
 ): Promise<RunningFunctions> {
   const lines: string[] = []
   const serve = async (name: BundleName) => {
-    const run = <T>(work: () => T) => lent.run((line) => lines.push(line), work)
-    const handler = await run(() => freshHandler(path.join(outDir, name), preloaded))
+    const run = <T>(work: () => T) => patched.run((line) => lines.push(line), work)
+    const handler = await run(() => importHandler(path.join(outDir, name), preloaded))
     const app = functionUrl((event) => run(() => handler(event, {})))
     return startNodeServer({ app, tls, host: '127.0.0.1' })
   }
@@ -80,7 +80,7 @@ async function startFunctions(
     mutate: `https://127.0.0.1:${mutate.port}`,
     validate: `https://127.0.0.1:${validate.port}`,
     imageReview: `https://127.0.0.1:${imageReview.port}`,
-    record: (uid) =>
+    findLogRecord: (uid) =>
       lines
         .map((line): Record<string, unknown> => JSON.parse(line))
         .findLast((each) => each.uid === uid),
@@ -91,7 +91,7 @@ async function startFunctions(
 }
 
 /** Imports from a copy of the folder, which bypasses Node's module cache for a cold instance. */
-async function freshHandler(bundle: string, preloaded: boolean): Promise<LambdaHandler> {
+async function importHandler(bundle: string, preloaded: boolean): Promise<LambdaHandler> {
   const copy = `${bundle}-${randomUUID()}`
   await cp(bundle, copy, { recursive: true })
   const load = (name: string) => import(pathToFileURL(path.join(copy, name)).href)

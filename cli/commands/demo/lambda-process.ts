@@ -7,12 +7,12 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 export interface LambdaProcess {
   /** Runs `work` with its standard output sent to `log`; concurrent output is unaffected. */
   run<T>(log: (line: string) => void, work: () => T): T
-  /** Puts environment and output back as they were. */
+  /** Restores the environment and standard output. */
   restore(): void
 }
 
 /** Applies `env` (undefined unsets a variable) and intercepts standard output until `restore`. */
-export function lendProcess(env: NodeJS.ProcessEnv): LambdaProcess {
+export function patchProcess(env: NodeJS.ProcessEnv): LambdaProcess {
   const before = Object.fromEntries(Object.keys(env).map((name) => [name, process.env[name]]))
   const logs = new AsyncLocalStorage<(line: string) => void>()
   const { stdout } = process

@@ -1,65 +1,35 @@
 import { objectAt, objectsAt } from '#shared/apiserver/fields.ts'
-import { isJsonObject, type JsonObject } from '#shared/json.ts'
+import type { JsonObject } from '#shared/json.ts'
 
-export interface PodFields {
-  /** A name that ends in `-` is used as `generateName`. */
-  name: string
-  image: string
-  /** The image of an init container; none when absent. */
-  init?: string
-  namespace?: string
-  annotations?: JsonObject
-}
-
-/** The default namespace of demo Pods. */
-export const NAMESPACE = 'shop'
-
-/** A Pod as a developer writes it. */
-export function pod(fields: PodFields): JsonObject {
-  const { name, image, init, namespace = NAMESPACE, annotations } = fields
-  const named: JsonObject = name.endsWith('-') ? { generateName: name } : { name }
-  const metadata = { ...named, namespace, ...(annotations === undefined ? {} : { annotations }) }
+/** Creates a Pod in the namespace `shop`. A name that ends in `-` is used as `generateName`. */
+export function createPod(name: string, image: string, initImage?: string): JsonObject {
   return {
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata,
+    metadata: { [name.endsWith('-') ? 'generateName' : 'name']: name, namespace: 'shop' },
     spec: {
       containers: [{ name: 'app', image }],
-      ...(init !== undefined && { initContainers: [{ name: 'init', image: init }] }),
+      ...(initImage !== undefined && { initContainers: [{ name: 'init', image: initImage }] }),
     },
   }
 }
 
-/** The Pod with another image in its container, as a careless or hostile webhook would leave it. */
-export function withImage(object: JsonObject, image: string): JsonObject {
-  const containers = objectsAt(object, 'spec', 'containers').map((one) => ({ ...one, image }))
-  return { ...object, spec: { ...objectAt(object, 'spec'), containers } }
+/** Returns a copy of the Pod with another image in its container. */
+export function withImage(pod: JsonObject, image: string): JsonObject {
+  const containers = objectsAt(pod, 'spec', 'containers').map((one) => ({ ...one, image }))
+  return { ...pod, spec: { ...objectAt(pod, 'spec'), containers } }
 }
 
-/** The Pod with one more label, as many webhooks add them. */
-export function withLabel(object: JsonObject, key: string, value: string): JsonObject {
-  const labels = { ...labelsOf(object), [key]: value }
-  return { ...object, metadata: { ...metadataOf(object), labels } }
+/** Returns a copy of the Pod with these metadata fields replaced. */
+export function withMetadata(pod: JsonObject, fields: JsonObject): JsonObject {
+  return { ...pod, metadata: { ...objectAt(pod, 'metadata'), ...fields } }
 }
 
-/** Images of a Pod's containers. */
-export function imagesOf(object: JsonObject | null): string[] {
-  const containers = isJsonObject(object?.spec) ? object.spec.containers : undefined
-  if (!Array.isArray(containers)) return []
-  return containers.flatMap((one) =>
-    isJsonObject(one) && typeof one.image === 'string' ? [one.image] : [],
-  )
+/** Lists the images of a Pod's regular containers. */
+export function listImages(pod: JsonObject | null): string[] {
+  return objectsAt(pod, 'spec', 'containers').map(({ image }) => String(image))
 }
 
-export function annotationsOf(object: JsonObject | null): JsonObject {
-  return objectAt(metadataOf(object), 'annotations')
-}
-
-export function labelsOf(object: JsonObject | null): JsonObject {
-  return objectAt(metadataOf(object), 'labels')
-}
-
-/** Metadata of an object. */
-export function metadataOf(object: JsonObject | null): JsonObject {
-  return objectAt(object, 'metadata')
+export function getAnnotations(pod: JsonObject | null): JsonObject {
+  return objectAt(pod, 'metadata', 'annotations')
 }

@@ -1,134 +1,103 @@
 import type { Io } from '#cli/common/io.ts'
 import { cut, wrap } from '#cli/common/wrap.ts'
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
-import type { ImagePolicyWebhookCall } from '#cli/emulators/apiserver/image-review.ts'
-import type { Admission } from '#cli/emulators/apiserver/server.ts'
-import { type JsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
-import { imagesOf } from './pod.ts'
-import type { Act, Played } from './scenario.ts'
+import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { listImages } from './pod.ts'
+import type { ScenarioResult, StepResult } from './scenario.ts'
 
-/** How wide the text may be, and whether whole bodies are shown. */
-export interface TextOptions {
-  columns: number
-  verbose: boolean
-}
+/** How much to print: the heading, also each step, or also the request and response bodies. */
+export type Detail = 'heading' | 'steps' | 'bodies'
 
-type Paint = (text: string) => string
-
-const INDENT = '  '
-const LABEL_CHARS = 10
+const LABEL_CHARS = 12
 const MIN_COLUMNS = 60
 
-/** One played scenario as text: what was sent, each call with its patch, the verdict, the message and the time. */
-export function scenarioText(io: Io, played: Played, layout: TextOptions): string {
+export function formatScenario(io: Io, result: ScenarioResult, detail: Detail): string {
   const { bold, dim, green, red } = io.colors
-  const mark = played.ok ? green('✓') : red('✗')
-  const heading = `${mark} ${bold(played.name)}  ${played.title}  ${dim(time(played.ms))}`
-  return [heading, ...played.acts.flatMap((act) => actLines(io, act, layout)), '', ''].join('\n')
+  const mark = result.ok ? green('✓') : red('✗')
+  const heading = `${mark} ${bold(result.name)}  ${result.title}  ${dim(formatTime(result.ms))}\n`
+  if (detail === 'heading') return heading
+  const lines = result.steps.flatMap((step) => formatStep(io, step, detail === 'bodies'))
+  return `${heading}${lines.join('\n')}\n\n`
 }
 
-function actLines(io: Io, { sent, admission, checks }: Act, layout: TextOptions): string[] {
+function formatStep(io: Io, { sent, admission, checks }: StepResult, bodies: boolean): string[] {
   const { dim, green, red, yellow } = io.colors
-  const verdict = admission.allowed
-    ? labelled('admitted', imagesOf(admission.object).join(', '), layout, green)
-    : labelled('denied', admission.message, layout, red)
-  const proven = checks.filter(({ holds }) => holds).map(({ what }) => what)
+  const width = Math.max(io.columns, MIN_COLUMNS) - LABEL_CHARS
+  const row = (label: string, text: string | undefined, paint = (line: string) => line) => {
+    if (!text) return []
+    return wrap(bodies ? text : shortenDigests(text), width).map((line, index) =>
+      paint((index === 0 ? `  ${label}` : '').padEnd(LABEL_CHARS) + line),
+    )
+  }
+  const details = (body: object, patch: readonly JsonObject[] = []) => {
+    const lines = bodies
+      ? JSON.stringify(body, null, 2).split('\n')
+      : patch.map((operation) => cut(formatPatch(operation), width))
+    return lines.map((line) => ' '.repeat(LABEL_CHARS) + dim(line))
+  }
+  const seal = admission.seal === undefined ? '' : ` · seal ${admission.seal}`
+  const passed = checks.filter(({ holds }) => holds).map(({ what }) => what)
   return [
-    ...labelled('sent', sent, layout),
-    ...admission.calls.flatMap((call) => callLines(io, call, admission.seal, layout)),
-    ...admission.imageReviews.flatMap((call) => reviewLines(io, call, layout)),
-    ...verdict,
-    ...admission.warnings.flatMap((text) => labelled('warning', text, layout, yellow)),
-    ...(proven.length > 0 ? labelled('✓', proven.join(', '), layout, dim) : []),
-    ...checks.filter(({ holds }) => !holds).flatMap(({ what }) => labelled('✗', what, layout, red)),
+    ...row('sent', sent),
+    ...admission.calls.flatMap((call) => [
+      ...row(call.phase, formatCost(call) + (call.phase === 'validate' ? seal : '')),
+      ...row('', call.failure),
+      ...details({ request: call.request, response: call.response }, call.patch),
+    ]),
+    ...admission.imageReviews.flatMap((call) => [
+      ...row('review', formatCost(call)),
+      ...row('', call.failure),
+      ...details({ spec: call.spec, status: call.status }),
+    ]),
+    ...(admission.allowed
+      ? row('admitted', listImages(admission.object).join(', '), green)
+      : row('denied', admission.message, red)),
+    ...admission.warnings.flatMap((text) => row('warning', text, yellow)),
+    ...row('✓', passed.join(', '), dim),
+    ...checks.filter(({ holds }) => !holds).flatMap(({ what }) => row('✗', what, red)),
   ]
 }
 
-function callLines(
-  io: Io,
-  call: WebhookCall,
-  seal: string | undefined,
-  layout: TextOptions,
-): string[] {
-  const requests = Object.entries(call.used).map(([name, count]) => `${name} ${count}`)
-  const opened = call.phase === 'validate' && seal !== undefined ? [`seal ${seal}`] : []
-  const summary = [time(call.ms), `requests: ${requests.join(', ')}`, ...opened].join(' · ')
-  const details = layout.verbose
-    ? bodyLines(call)
-    : call.patch.map((one) => patchText(one, textWidth(layout)))
-  return [
-    ...labelled(call.phase, summary, layout),
-    ...(call.failure === undefined ? [] : labelled('', call.failure, layout)),
-    ...details.map((line) => INDENT + ' '.repeat(LABEL_CHARS) + io.colors.dim(line)),
-  ]
+function formatCost({ ms, used }: Pick<WebhookCall, 'ms' | 'used'>): string {
+  const requests = Object.entries(used).map(([name, count]) => `${name} ${count}`)
+  return `${formatTime(ms)} · requests: ${requests.join(', ')}`
 }
 
-function reviewLines(io: Io, call: ImagePolicyWebhookCall, layout: TextOptions): string[] {
-  const requests = Object.entries(call.used).map(([name, count]) => `${name} ${count}`)
-  const { spec, status } = call
-  const details = layout.verbose ? JSON.stringify({ spec, status }, null, 2).split('\n') : []
-  return [
-    ...labelled('review', `${time(call.ms)} · requests: ${requests.join(', ')}`, layout),
-    ...(call.failure === undefined ? [] : labelled('', call.failure, layout)),
-    ...details.map((line) => INDENT + ' '.repeat(LABEL_CHARS) + io.colors.dim(line)),
-  ]
+function formatPatch({ op, path, value }: JsonObject): string {
+  if (value === undefined) return `${op} ${path}`
+  const text = typeof value === 'string' ? value : stringifyJson(value)
+  return `${op} ${path} = ${shortenDigests(text)}`
 }
 
-/** The whole request and the whole answer. */
-function bodyLines({ request, response }: WebhookCall): string[] {
-  return JSON.stringify({ request, response }, null, 2).split('\n')
-}
-
-/** Formats a patch operation on one line, truncated to `room` if it has a value. */
-function patchText(operation: JsonObject, room: number): string {
-  const place = `${operation.op} ${'from' in operation ? `${operation.from} → ` : ''}${operation.path}`
-  return 'value' in operation ? cut(`${place} = ${valueText(operation.value)}`, room) : place
-}
-
-function valueText(value: JsonValue): string {
-  return shortened(typeof value === 'string' ? value : stringifyJson(value))
-}
-
-/** Digests to their first characters, which is enough to tell the few of a scenario apart. */
-function shortened(text: string): string {
+/** Keeps the first characters of each digest, which are enough to tell a scenario's images apart. */
+function shortenDigests(text: string): string {
   return text.replaceAll(/(sha256[:-][0-9a-f]{8})[0-9a-f]+…?/g, '$1…')
 }
 
-/** Text under a label, wrapped at the layout's width with the following lines indented. */
-function labelled(
-  label: string,
-  text: string,
-  layout: TextOptions,
-  paint: Paint = (line) => line,
-): string[] {
-  return wrap(layout.verbose ? text : shortened(text), textWidth(layout)).map(
-    (line, index) => INDENT + paint((index === 0 ? label : '').padEnd(LABEL_CHARS) + line),
-  )
-}
-
-function textWidth(layout: TextOptions): number {
-  return Math.max(layout.columns, MIN_COLUMNS) - INDENT.length - LABEL_CHARS
-}
-
-function time(ms: number): string {
+function formatTime(ms: number): string {
   return ms < 10 ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`
 }
 
-/** What `--output json` and `yaml` print for one admission. */
-export function admissionData(admission: Admission): object {
-  const { calls, imageReviews, object, ...verdict } = admission
-  return {
-    ...verdict,
-    images: imagesOf(object),
-    calls: calls.map(({ phase, ms, used, failure, patch, request, response }) => ({
-      phase,
-      ms,
-      used,
-      ...(failure === undefined ? {} : { failure }),
-      request,
-      ...(response === undefined ? {} : { response }),
-      patch,
-    })),
-    ...(imageReviews.length > 0 && { imageReviews }),
-  }
+/** Converts a result to the data that `--output json` and `yaml` print. */
+export function toScenarioData({ steps, ...result }: ScenarioResult): object {
+  const acts = steps.map(({ sent, checks, admission }) => {
+    const { calls, imageReviews, object, ...verdict } = admission
+    return {
+      sent,
+      checks,
+      ...verdict,
+      images: listImages(object),
+      calls: calls.map(({ phase, ms, used, failure, patch, request, response }) => ({
+        phase,
+        ms,
+        used,
+        ...(failure !== undefined && { failure }),
+        request,
+        ...(response !== undefined && { response }),
+        patch,
+      })),
+      ...(imageReviews.length > 0 && { imageReviews }),
+    }
+  })
+  return { ...result, acts }
 }

@@ -1,4 +1,3 @@
-import path from 'node:path'
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { type DeploymentFiles, readDeployment } from '#cli/common/deployment.ts'
@@ -7,6 +6,7 @@ import { hostOf, listen, portOf } from '#cli/common/listen.ts'
 import { listErrors, printError } from '#cli/common/output.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { hashOf } from '#cli/common/token.ts'
+import { DiskWatch } from '#cli/common/watch.ts'
 import { jsonLog } from '#functions/adapters/log.ts'
 import { createApp } from '#functions/app.ts'
 import type { Config } from '#functions/deployment/config.ts'
@@ -23,10 +23,9 @@ import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { policyKey, policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
-import { type DevIdentity, devIdentity } from './identity.ts'
-import { devLog } from './log.ts'
-import { auditNotes } from './notes.ts'
-import { watchFiles } from './watch.ts'
+import { type DevIdentity, loadIdentity } from './identity.ts'
+import { createDevLog } from './log.ts'
+import { listAuditNotes } from './notes.ts'
 
 interface DevOptions {
   config: string
@@ -41,20 +40,20 @@ interface DevOptions {
 const HOSTS = ['localhost', '127.0.0.1', '::1', 'host.docker.internal']
 const SEAL_SECRET = 'COUNTERSIGN_DEV_SEAL'
 
-/** `countersign dev`: both functions over TLS on this machine, with the policies as they are on disk. */
+/** `countersign dev` serves the webhooks over TLS and reloads the policies when they change. */
 export function devCommand(cli: Cli): Command {
   return new Command('dev')
-    .description('Serve both functions over HTTPS on this machine and reload policies on change.')
+    .description('Serve the webhooks over HTTPS on this machine and reload policies on change.')
     .addOption(configOption('required'))
     .option('--port <number>', 'port to listen on', '8443')
     .option(
       '--listen <address>',
       'address to listen on, such as 127.0.0.1 (default: every interface)',
     )
-    .option('--host <name...>', 'more names and addresses for the certificate')
-    .option('--state <folder>', 'where the certificate and token are kept', '.countersign')
+    .option('--host <name...>', 'additional host names and IP addresses for the certificate')
+    .option('--state <folder>', 'folder for the certificate and token', '.countersign')
     .addOption(
-      new Option('-o, --output <format>', "json is the functions' own log, for countersign report")
+      new Option('-o, --output <format>', 'output format; countersign report reads the json log')
         .choices(['text', 'json'])
         .default('text'),
     )
@@ -63,16 +62,16 @@ export function devCommand(cli: Cli): Command {
 }
 
 async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
-  // With JSON, standard output holds the log alone.
+  // With JSON, standard output carries only the log.
   const isJson = options.output === 'json'
   const io = isJson ? { ...terminal, out: terminal.err } : terminal
   const log = isJson ? jsonLog((line) => terminal.out(`${line}\n`)) : undefined
   const port = portOf('--port', options.port)
   const host = hostOf('--listen', options.listen)
-  // The printed URLs must lead to the server, so its certificate has to name what they name.
-  const own = host === undefined || ['0.0.0.0', '::', ...HOSTS].includes(host) ? [] : [host]
+  // The printed URLs use the listen address, so the certificate must include it.
+  const bound = host === undefined || ['0.0.0.0', '::', ...HOSTS].includes(host) ? [] : [host]
   const files = await readDeployment(options.config)
-  const identity = await devIdentity(options.state, [...HOSTS, ...own, ...(options.host ?? [])])
+  const identity = await loadIdentity(options.state, [...HOSTS, ...bound, ...(options.host ?? [])])
   const server = new DevServer(io, identity, log)
   await server.use(files)
   const { certificates } = identity
@@ -80,9 +79,9 @@ async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
     { app: server, tls: certificates, host, port },
     { host: '--listen', port: '--port' },
   )
-  const [name = 'localhost'] = own
+  const [name = 'localhost'] = bound
   const origin = `https://${name.includes(':') ? `[${name}]` : name}:${listening.port}`
-  io.out(introduction(io, { files, identity, origin, state: options.state }))
+  io.out(formatBanner(io, files, identity, origin))
   const watched = [options.config, ...files.trustedRoots, files.policies]
   try {
     await watchFiles(watched, () => server.reload(options.config), io.signal)
@@ -92,12 +91,26 @@ async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
   return 0
 }
 
-/** A stable front app that forwards to the most recent deployment that loaded successfully. */
+/** Calls `onChange`, never concurrently, when one of the paths changes. Ends on abort. */
+async function watchFiles(paths: string[], onChange: () => Promise<void>, signal: AbortSignal) {
+  for (let hasChanged = false; !signal.aborted; hasChanged = true) {
+    const watch = new DiskWatch()
+    try {
+      for (const each of paths) watch.tree(each, () => true)
+      if (hasChanged) await onChange()
+      await watch.changed(signal)
+    } finally {
+      watch.close()
+    }
+  }
+}
+
+/** Forwards requests to the most recent deployment that loaded successfully. */
 class DevServer implements App {
   readonly #io: Io
   readonly #identity: DevIdentity
   readonly #env: Readonly<Record<string, unknown>>
-  /** Takes the place of the lines for people. */
+  /** If set, this replaces the text log. */
   readonly #log: LogPort | undefined
   #app: App | undefined
 
@@ -113,9 +126,9 @@ class DevServer implements App {
   }
 
   async use({ deployment, warnings }: DeploymentFiles): Promise<void> {
-    const config = await forDevelopment(deployment.config, this.#identity.token)
+    const config = await toDevConfig(deployment.config, this.#identity.token)
     const local: Deployment = await createDeployment(config, deployment.policies)
-    const platform = serverPlatform(this.#env, this.#log ?? devLog(this.#io, local))
+    const platform = serverPlatform(this.#env, this.#log ?? createDevLog(this.#io, local))
     this.#app = createApp(local, platform, ALL_PHASES)
     this.#io.err(listErrors(warnings))
   }
@@ -127,10 +140,10 @@ class DevServer implements App {
       await this.use(files)
       const names = policyKeys(files.deployment.policies).join(', ')
       this.#io.out(this.#io.colors.green(`reloaded: ${names || 'no policy'}\n`))
-      for (const note of auditNotes(files.deployment))
+      for (const note of listAuditNotes(files.deployment))
         this.#io.out(`${this.#io.colors.yellow(note)}\n`)
     } catch (thrown) {
-      printError(this.#io, 'not reloaded, the last good policies stay', thrown)
+      printError(this.#io, 'reload failed, keeping the previous policies', thrown)
     }
   }
 }
@@ -139,7 +152,7 @@ class DevServer implements App {
  * Adds the development token to every cluster and switches to a per-process sealing key, so that
  * development seals are invalid in production and need no KMS.
  */
-async function forDevelopment(config: Config, token: string): Promise<Config> {
+async function toDevConfig(config: Config, token: string): Promise<Config> {
   const hash = await hashOf(token)
   const clusters = config.clusters.map((cluster) => ({
     ...cluster,
@@ -151,14 +164,11 @@ async function forDevelopment(config: Config, token: string): Promise<Config> {
   return { ...rest, clusters, outcomes: { ...config.outcomes, key } }
 }
 
-function introduction(
+function formatBanner(
   io: Io,
-  {
-    files,
-    identity,
-    origin,
-    state,
-  }: { files: DeploymentFiles; identity: DevIdentity; origin: string; state: string },
+  files: DeploymentFiles,
+  identity: DevIdentity,
+  origin: string,
 ): string {
   const { bold, dim } = io.colors
   const { clusters } = files.deployment.config
@@ -179,19 +189,19 @@ function introduction(
   })
   return [
     `policies  ${names} ${dim(`(${files.policies}, reloaded on change)`)}`,
-    ...auditNotes(files.deployment).map(io.colors.yellow),
+    ...listAuditNotes(files.deployment).map(io.colors.yellow),
     ...urls,
-    `${bold('caBundle')} ${dim(`(also as PEM in ${path.join(state, 'ca.pem')})`)}`,
+    `${bold('caBundle')} ${dim(`(also as PEM in ${identity.caFile})`)}`,
     toBase64(utf8(identity.certificates.ca)),
-    dim('Seals are made with a key of this process. Stop with Ctrl-C.'),
+    dim('Seals use a temporary key. Stop with Ctrl-C.'),
     '',
   ].join('\n')
 }
 
 const HELP = `
-Every cluster of the config also accepts the token printed here, which is kept with the certificate
-so that both stay the same after a restart. When a policy or the config has a fault, it is printed
-and the last good set goes on.
+In addition to its own tokens, every cluster accepts the token that dev prints. That token and the
+certificate are kept in --state, so they survive a restart. If a changed policy or config is
+invalid, dev prints the errors and keeps serving the previous version.
 
 Examples:
   $ countersign dev

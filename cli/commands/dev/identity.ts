@@ -4,22 +4,21 @@ import { newToken } from '#cli/common/token.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { writeWhole } from '#cli/files/write.ts'
 
-/**
- * The certificates and token of `dev`, persisted so that webhook configurations survive restarts.
- */
+/** The certificates and token of `dev` are saved so that registered webhooks survive restarts. */
 export interface DevIdentity {
   certificates: DevCertificates
   token: string
+  caFile: string
 }
 
-interface Stored extends DevIdentity {
+interface Stored extends Omit<DevIdentity, 'caFile'> {
   hosts: readonly string[]
   /** Epoch milliseconds. */
   issuedAt: number
 }
 
 const FILE = 'dev.json'
-/** Certificates are renewed long before they expire. Milliseconds. */
+/** Certificates are renewed long before they expire. */
 const RENEW_AFTER_MS = 180 * 86_400_000
 
 /**
@@ -27,11 +26,12 @@ const RENEW_AFTER_MS = 180 * 86_400_000
  * other hosts. The file is readable by its owner only. Throws `CONFIG_INVALID` if it cannot be
  * written.
  */
-export async function devIdentity(folder: string, hosts: readonly string[]): Promise<DevIdentity> {
+export async function loadIdentity(folder: string, hosts: readonly string[]): Promise<DevIdentity> {
   const file = path.join(folder, FILE)
+  const caFile = path.join(folder, 'ca.pem')
   const stored = await readStored(file)
-  if (stored !== undefined && isGood(stored, hosts)) return stored
-  const made: Stored = {
+  if (stored !== undefined && isCurrent(stored, hosts)) return { ...stored, caFile }
+  const issued: Stored = {
     certificates: await createDevCertificates({ hosts }),
     token: stored?.token ?? newToken(),
     hosts,
@@ -40,17 +40,17 @@ export async function devIdentity(folder: string, hosts: readonly string[]): Pro
   const files = [
     // Keep the folder out of git, wherever it is.
     { file: path.join(folder, '.gitignore'), content: '*\n' },
-    { file, content: JSON.stringify(made), mode: 0o600 },
-    { file: path.join(folder, 'ca.pem'), content: made.certificates.ca },
+    { file, content: JSON.stringify(issued), mode: 0o600 },
+    { file: caFile, content: issued.certificates.ca },
   ]
   await writeWhole(files, { folderMode: 0o700 })
-  return made
+  return { ...issued, caFile }
 }
 
-/** The stored identity, or undefined if it is missing or unreadable. */
+/** Returns the stored identity, or undefined if it is missing or unreadable. */
 async function readStored(file: string): Promise<Stored | undefined> {
   try {
-    // This file is ours; a damaged one fails the check that follows.
+    // The fields are checked below, in case the file is damaged.
     const stored = JSON.parse(await readFile(file, 'utf8')) as Partial<Stored> | null
     const { certificates, token, hosts, issuedAt } = stored ?? {}
     return certificates && token && hosts && issuedAt
@@ -61,6 +61,6 @@ async function readStored(file: string): Promise<Stored | undefined> {
   }
 }
 
-function isGood(stored: Stored, hosts: readonly string[]): boolean {
+function isCurrent(stored: Stored, hosts: readonly string[]): boolean {
   return stored.hosts.join() === hosts.join() && Date.now() - stored.issuedAt < RENEW_AFTER_MS
 }

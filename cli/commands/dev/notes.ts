@@ -1,8 +1,8 @@
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { policyKey, policyKeys } from '#shared/policy/types.ts'
 
-/** The members of a `decision` record that notes are made from. */
-interface Noted {
+/** The fields of a `decision` log record that the notes use. */
+interface DecisionRecord {
   phase: string
   message?: string
   wouldDeny?: string
@@ -10,53 +10,65 @@ interface Noted {
   reasons?: readonly { reason: string }[]
 }
 
-/** A host that the address policy refuses, and one that answers a TLS handshake with something else. */
-const NOT_NAMED = /"([^"\s]+)" (?:is not a public host name|would not be spoken to over HTTPS)/g
+/** These match the errors for a host that is not allowed, and for one that does not speak TLS. */
+const NOT_ALLOWED = /"([^"\s]+)" (?:is not a public host name|would not be spoken to over HTTPS)/g
 const NO_TLS =
   /([^\s/]+)\/v2\/\S*: connection failed \((?:EPROTO|ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG))\)/g
 
-/** What of this deployment denies nothing, a line each. */
-export function auditNotes({ config, policies }: Deployment): string[] {
-  const lenient = policyKeys(policies.filter((each) => !each.validationActions.includes('Deny')))
+/** Lists the policies and clusters that never deny a request. */
+export function listAuditNotes({ config, policies }: Deployment): string[] {
+  const unenforced = policyKeys(policies.filter((each) => !each.validationActions.includes('Deny')))
   const audited = config.clusters.filter(({ mode }) => mode === 'audit').map(({ name }) => name)
   return [
-    ...lenient.map((key) => `policy ${key} denies nothing: its validationActions lack Deny`),
-    ...audited.map((name) => `cluster ${name} is denied nothing: it has mode: audit`),
+    ...unenforced.map(
+      (key) => `policy ${key} is not enforced: its validationActions do not include Deny`,
+    ),
+    ...audited.map((name) => `cluster ${name} is not enforced: it has mode: audit`),
   ]
 }
 
-/** What a verdict does not show: failures that were let in, and settings that would help. */
-export function decisionNotes(record: object, deployment: Deployment): string[] {
+/** Lists the failures that were admitted, and settings that would fix a registry error. */
+export function listDecisionNotes(record: object, deployment: Deployment): string[] {
   // The log middleware and the engine write these members.
-  const noted = record as Noted
-  // Mutate denies nothing in any case, and validate follows with the same failures.
-  return noted.phase === 'mutate' ? [] : [...letIn(noted, deployment), ...registryHints(noted)]
+  const decision = record as DecisionRecord
+  // Mutate never denies, and validate reports the same failures.
+  return decision.phase === 'mutate'
+    ? []
+    : [...listAdmittedFailures(decision, deployment), ...listRegistryHints(decision)]
 }
 
-function letIn({ policies: results = [] }: Noted, { policies }: Deployment): string[] {
+function listAdmittedFailures(
+  { policies: results = [] }: DecisionRecord,
+  { policies }: Deployment,
+): string[] {
   return results.flatMap(({ policy, status, message }) => {
     if (status === 'failed-open') {
-      return `failurePolicy: Ignore lets in: Policy ${policy} error: ${message}`
+      return `admitted by failurePolicy: Ignore: Policy ${policy} error: ${message}`
     }
     if (status !== 'fail' && status !== 'error') return []
     const actions = policies.find((each) => policyKey(each) === policy)?.validationActions
     if (actions === undefined || actions.includes('Deny')) return []
     const result = status === 'fail' ? 'failed' : 'error'
-    return `Deny would refuse what ${actions.join(' and ')} lets in: Policy ${policy} ${result}: ${message}`
+    return `admitted by ${actions.join(' and ')}, would be denied by Deny: Policy ${policy} ${result}: ${message}`
   })
 }
 
-function registryHints({ message, wouldDeny, policies = [], reasons = [] }: Noted): string[] {
-  const said = [
+function listRegistryHints({
+  message,
+  wouldDeny,
+  policies = [],
+  reasons = [],
+}: DecisionRecord): string[] {
+  const messages = [
     message ?? wouldDeny,
     ...policies.map((each) => each.message),
     ...reasons.map((each) => each.reason),
   ].join('\n')
   const hosts = (pattern: RegExp) => [
-    ...new Set([...said.matchAll(pattern)].map(([, host]) => host)),
+    ...new Set([...messages.matchAll(pattern)].map(([, host]) => host)),
   ]
   return [
-    ...hosts(NOT_NAMED).map(
+    ...hosts(NOT_ALLOWED).map(
       (host) =>
         `hint: add ${host} to registries.allow in the config, and to registries.plainHttp if it has no TLS`,
     ),

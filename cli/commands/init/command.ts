@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { Command, Option } from 'commander'
@@ -7,37 +8,39 @@ import { hashOf, newToken } from '#cli/common/token.ts'
 import { isThere } from '#cli/files/write.ts'
 import {
   CONFIG_FILE,
-  configText,
-  GUIDE_FILE,
-  guideText,
   IGNORE_FILE,
   IGNORE_TEXT,
   POLICY_FILE,
+  PRIVATE_KEY_FILE,
   type Project,
-  policyText,
+  PUBLIC_KEY_FILE,
+  README_FILE,
+  renderConfig,
+  renderGuide,
   SEALING_KEY,
-  SIGNING_KEY,
+  STEPS_FILE,
 } from './files.ts'
-import { keyFiles, newKeyPair } from './keys.ts'
-import { checkOptions, type InitOptions, regionOf, TARGET_NAMES } from './options.ts'
-import { STACK_KEYS } from './targets/aws.ts'
-import { deploymentParts, STEPS_FILE } from './targets/parts.ts'
-import type { NextStep } from './targets/types.ts'
+import { checkOptions, type InitOptions, resolveRegion, TARGET_NAMES } from './options.ts'
+import { renderPolicy, SIGNING_KEY } from './policy.ts'
+import { planDeployment } from './steps.ts'
+import { type NextStep, STACK_KEYS } from './targets.ts'
 import { type NewFile, SECRET_MODE, writeNew } from './write.ts'
 
-/** `countersign init`: a new project that `dev` and `build` take as it is. */
+/** `countersign init` creates a project that is ready for `dev` and `build`. */
 export function initCommand(cli: Cli): Command {
   return new Command('init')
-    .description('Write a config, a first policy and the next steps for a new project.')
+    .description('Create a project with a config, a starter policy and next steps.')
     .argument('[folder]', 'the project folder; created if missing', '.')
     .addOption(
-      new Option('--target <target>', 'also write what deploys it there').choices(TARGET_NAMES),
+      new Option('--target <target>', 'also write deployment files for this platform').choices(
+        TARGET_NAMES,
+      ),
     )
-    .option('--cluster <name>', 'the first cluster', 'my-cluster')
-    .option('--endpoint <url>', 'where clusters will reach the functions (default: a placeholder)')
+    .option('--cluster <name>', 'name of the first cluster', 'my-cluster')
+    .option('--endpoint <url>', 'URL that clusters will call (default: a placeholder)')
     .option('--region <region>', 'region of the keys in AWS KMS (default: eu-central-1)')
     .option('--certificate-arn <arn>', 'ACM certificate of the endpoint, for --target aws')
-    .option('--key', 'make a local key pair in place of keys in AWS KMS, to try things out')
+    .option('--key', 'generate a local test key pair instead of using AWS KMS')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
@@ -52,124 +55,111 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   const { target } = options
   const token = newToken()
   const isLocal = options.key || (target !== undefined && target !== 'aws')
-  const keys = isLocal ? await newKeyPair() : undefined
+  const keys = isLocal ? generateKeys() : undefined
   const project: Project = {
     cluster: options.cluster,
     tokenHash: await hashOf(token),
     endpoint: options.endpoint ?? EXAMPLE_ENDPOINT,
-    region: regionOf(options),
+    region: resolveRegion(options),
     kms:
       target === 'aws'
         ? STACK_KEYS
         : { signing: SIGNING_KEY, ...(!isLocal && { sealing: SEALING_KEY }) },
     ...(keys && { publicKey: keys.publicKey }),
   }
-  const parts = target && (await deploymentParts(target, { project, token, options }))
-  const guide = (await hasReadme(folder)) ? STEPS_FILE : GUIDE_FILE
+  const plan = target && (await planDeployment(target, { project, token, options }))
+  const guide = (await hasReadme(folder)) ? STEPS_FILE : README_FILE
   const files: NewFile[] = [
-    { name: CONFIG_FILE, text: configText(project) },
-    { name: POLICY_FILE, text: policyText(project) },
-    ...(parts?.files ?? [{ name: guide, text: guideText(project) }]),
-    ...(keys ? keyFiles(keys) : []),
+    { name: CONFIG_FILE, text: renderConfig(project) },
+    {
+      name: POLICY_FILE,
+      text: renderPolicy({ publicKey: keys?.publicKey, kmsKey: project.kms.signing }),
+    },
+    ...(plan?.files ?? [{ name: guide, text: renderGuide(project) }]),
   ]
-  const ignores = path.join(folder, IGNORE_FILE)
-  const ignoresThere = await isThere(ignores)
-  if (!ignoresThere) files.push({ name: IGNORE_FILE, text: parts?.ignored ?? IGNORE_TEXT })
-  // Only a target adds to a .gitignore: its steps need secrets in files, which must not be committed.
-  await writeNew(folder, files, ignoresThere ? parts?.ignored : undefined)
+  if (keys) {
+    files.push({ name: PRIVATE_KEY_FILE, text: keys.privateKey, mode: SECRET_MODE })
+    files.push({ name: PUBLIC_KEY_FILE, text: keys.publicKey })
+  }
+  const ignoreFile = path.join(folder, IGNORE_FILE)
+  const hasIgnoreFile = await isThere(ignoreFile)
+  if (!hasIgnoreFile) files.push({ name: IGNORE_FILE, text: plan?.ignored ?? IGNORE_TEXT })
+  // Only a target appends to an existing .gitignore, because its steps keep secrets in files.
+  await writeNew(folder, files, hasIgnoreFile ? plan?.ignored : undefined)
   const written = files.map(({ name }) => path.join(folder, name))
-  const steps = parts && [...stepInto(folder), ...parts.steps]
+  const steps = plan && [...changeDirectory(folder), ...plan.steps]
   const data = { cluster: project.cluster, token, files: written, ...(steps && { steps }) }
+  const { bold, dim } = io.colors
+  const next = steps
+    ? formatSteps(io, folder, steps)
+    : [
+        `${bold('token')} of ${project.cluster}: ${token}  ${dim('shown only once; the config stores its hash')}`,
+        `Next: run countersign dev --config ${path.join(folder, CONFIG_FILE)}, then follow the steps in ${path.join(folder, guide)}.`,
+      ]
   print(io, options.output, data, () =>
-    steps
-      ? targetText(io, { folder, files, steps })
-      : text(io, { folder, guide, token, written, project }),
+    [...formatFiles(io, folder, files), ...next, AUDIT_NOTE].join('\n'),
   )
-  if (ignoresThere) {
+  if (hasIgnoreFile) {
     io.err(
-      parts
-        ? `added the project's secrets and build output to ${ignores}\n`
-        : `${ignores} is left as it is; have in it:\n${IGNORE_TEXT}`,
+      plan
+        ? `added the project's secrets and build output to ${ignoreFile}\n`
+        : `${ignoreFile} already exists and was not changed; add these lines:\n${IGNORE_TEXT}`,
     )
   }
   return 0
 }
 
-/** Of any spelling: code hosts would show a new README.md in place of a README.rst. */
+function generateKeys() {
+  return generateKeyPairSync('ec', {
+    namedCurve: 'P-256',
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  })
+}
+
+/** Any extension counts, because code hosts would show a new README.md instead of a README.rst. */
 async function hasReadme(folder: string): Promise<boolean> {
   const names = await readdir(folder).catch(() => [])
   return names.some((name) => /^readme(\.|$)/i.test(name))
 }
 
-function stepInto(folder: string): NextStep[] {
+function changeDirectory(folder: string): NextStep[] {
   if (path.relative('', folder) === '') return []
   const name = folder.startsWith('-') ? `./${folder}` : folder
   const quoted = /^[\w./-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
-  return [{ text: 'Go to the project.', commands: [`cd ${quoted}`] }]
+  return [{ text: 'Change to the project folder.', commands: [`cd ${quoted}`] }]
 }
 
-const AUDIT_NOTE = [
-  'The policy only audits: nothing is denied before its validationActions say Deny.',
-  'While the functions are down its webhooks block Pods and workloads all the same, unless `webhooks --force-ignore` wrote them.',
-  '',
-]
+const AUDIT_NOTE = `The policy starts in Audit mode. Set its validationActions to [Deny] to reject unsigned images.
+Even in Audit mode, the webhooks block Pods and workloads while the functions are down, unless you generate them with \`countersign webhooks --force-ignore\`.
+`
 
-function text(
-  io: Io,
-  {
-    folder,
-    guide,
-    token,
-    written,
-    project,
-  }: { folder: string; guide: string; token: string; written: readonly string[]; project: Project },
-): string {
-  const { bold, dim } = io.colors
-  const config = path.join(folder, CONFIG_FILE)
-  return [
-    ...written.map((file) => `wrote ${file}`),
-    `${bold('token')} of ${project.cluster}: ${token}  ${dim('shown once; the config holds its hash')}`,
-    `Next: countersign dev --config ${config}, and the steps in ${path.join(folder, guide)}.`,
-    ...AUDIT_NOTE,
-  ].join('\n')
-}
-
-function targetText(
-  io: Io,
-  {
-    folder,
-    files,
-    steps,
-  }: { folder: string; files: readonly NewFile[]; steps: readonly NextStep[] },
-): string {
-  const { bold, dim } = io.colors
-  // The templates below infra/ are many, and are named by their folder.
-  const written = files.map(({ name, mode }) => {
+function formatFiles(io: Io, folder: string, files: readonly NewFile[]): string[] {
+  const lines = files.map(({ name, mode }) => {
+    // There are many templates under infra/, so only their folder is printed.
     const shown = path.join(folder, name.replace(/^(infra\/[^/]+\/).*/, '$1'))
-    return `wrote ${shown}${mode === SECRET_MODE ? `  ${dim('secret; git ignores it')}` : ''}`
+    return `wrote ${shown}${mode === SECRET_MODE ? `  ${io.colors.dim('secret; do not commit')}` : ''}`
   })
-  return [
-    ...new Set(written),
-    '',
-    `Next, as in ${path.join(folder, STEPS_FILE)}:`,
-    ...steps.flatMap(({ text: what, commands }) => [
-      `- ${what}`,
-      ...commands.map((command) => `    ${bold(command)}`),
-    ]),
-    '',
-    ...AUDIT_NOTE,
-  ].join('\n')
+  return [...new Set(lines)]
+}
+
+function formatSteps(io: Io, folder: string, steps: readonly NextStep[]): string[] {
+  const lines = steps.flatMap(({ text, commands }) => [
+    `- ${text}`,
+    ...commands.map((command) => `    ${io.colors.bold(command)}`),
+  ])
+  return ['', `Next steps, also in ${path.join(folder, STEPS_FILE)}:`, ...lines, '']
 }
 
 const HELP = `
-Nothing is overwritten: if one of the files exists, none is written. The next steps go to
-${GUIDE_FILE}, or to ${STEPS_FILE} if the folder has a README.
+If any of the files already exists, nothing is written. The next steps are saved to ${README_FILE},
+or to ${STEPS_FILE} if the folder has a README.
 
-With --target the project can be deployed as it is, and fits into a repository that you have: the
-steps go to ${STEPS_FILE}, the token to a file, and what is secret is added to .gitignore.
+With --target, the project is ready to deploy and can live in an existing repository: the steps are
+saved to ${STEPS_FILE}, the token is saved to a file, and secrets are added to .gitignore.
 
-  aws          Lambda and keys in KMS. Function URLs, or with --endpoint an HTTP API at that host
-  cloudflare   a Worker and a local key pair. On workers.dev, or with --endpoint at that host
+  aws          Lambda and KMS keys. Uses Function URLs, or an HTTP API at --endpoint
+  cloudflare   a Worker and a local key pair. Uses workers.dev, or the host of --endpoint
   server       \`countersign serve\` at --endpoint, and a local key pair
 
 Examples:

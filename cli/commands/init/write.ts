@@ -5,59 +5,56 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { isThere, makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
 import { CONFIG_FILE, IGNORE_FILE } from './files.ts'
 
-/** A file of a new project, named relative to it. */
+/** A file of a new project, with a path relative to the project. */
 export interface NewFile {
   name: string
   text: string
   mode?: number
 }
 
-/** Only its owner may read it. */
+/** Only the owner may read a file with this mode. */
 export const SECRET_MODE = 0o600
 
 /**
- * Writes all of the files or none, and appends `moreIgnored` to the .gitignore that is there.
- * Throws `CommandError` with every file that is there already.
+ * Writes all of the files or none, and appends `moreIgnored` to the existing .gitignore.
+ * Throws `CommandError` with every file that already exists.
  */
 export async function writeNew(
   folder: string,
   files: readonly NewFile[],
   moreIgnored?: string,
 ): Promise<void> {
-  await assertFree(folder, files)
-  const ignores = path.join(folder, IGNORE_FILE)
-  if (moreIgnored !== undefined && !(await lstat(ignores)).isFile()) {
-    const message = `${ignores} is no regular file, so git would not keep the project's secrets out; nothing was written`
+  await assertNoneExist(folder, files)
+  const ignoreFile = path.join(folder, IGNORE_FILE)
+  if (moreIgnored !== undefined && !(await lstat(ignoreFile)).isFile()) {
+    const message = `${ignoreFile} is not a regular file, so Git would not ignore the project's secrets; nothing was written`
     throw new CommandError(message)
   }
-  const begun: string[] = []
+  const created: string[] = []
   try {
     for (const { name, text, mode = 0o644 } of files) {
       const file = path.join(folder, name)
-      begun.push(...(await missingFolders(path.dirname(file))))
+      created.push(...(await missingFolders(path.dirname(file))))
       await makeFolder(path.dirname(file))
       await writeFile(file, text, { mode, flag: 'wx' })
-      begun.push(file)
+      created.push(file)
     }
-    // The line break ends a last line that has none.
-    if (moreIgnored !== undefined) await appendFile(ignores, `\n${moreIgnored}`)
+    // The existing file may not end with a line break.
+    if (moreIgnored !== undefined) await appendFile(ignoreFile, `\n${moreIgnored}`)
   } catch (thrown) {
-    await removeAll(begun)
+    await removeAll(created)
     const message = `cannot write to ${folder}: ${fileReason(thrown)}`
     throw new CommandError(message, { cause: thrown })
   }
 }
 
-async function assertFree(folder: string, files: readonly NewFile[]): Promise<void> {
-  const there: string[] = []
-  for (const { name } of files) if (await isThere(path.join(folder, name))) there.push(name)
-  if (there.length === 0) return
-  const errors = there.map((name) => ({ path: path.join(folder, name), message: 'is there' }))
-  throw new CommandError(refusalOf(folder, there), { errors })
-}
-
-function refusalOf(folder: string, there: readonly string[]): string {
-  const nothing = 'nothing is written over, and nothing was written'
-  if (there.includes(CONFIG_FILE)) return `${folder} has a project already; ${nothing}`
-  return `${folder} has files of the same names; ${nothing}. Name a folder of its own, such as ${path.join(folder, 'admission')}`
+async function assertNoneExist(folder: string, files: readonly NewFile[]): Promise<void> {
+  const found: string[] = []
+  for (const { name } of files) if (await isThere(path.join(folder, name))) found.push(name)
+  if (found.length === 0) return
+  const errors = found.map((name) => ({ path: path.join(folder, name), message: 'already exists' }))
+  const message = found.includes(CONFIG_FILE)
+    ? `${folder} already contains a project; nothing was written`
+    : `files in ${folder} would be overwritten; nothing was written. Use a new folder, such as ${path.join(folder, 'admission')}`
+  throw new CommandError(message, { errors })
 }

@@ -1,20 +1,20 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { playScenarios } from '#cli/commands/demo/command.ts'
-import { imagesOf, pod } from '#cli/commands/demo/pod.ts'
-import { admitted, type Played, play, type Scenario } from '#cli/commands/demo/scenario.ts'
-import { SCENARIOS } from '#cli/commands/demo/scenarios/all.ts'
-import { openStage, type Stage } from '#cli/commands/demo/stage.ts'
+import { runDemo, SCENARIOS } from '#cli/commands/demo/command.ts'
+import { type Environment, startEnvironment } from '#cli/commands/demo/environment.ts'
+import { createPod, listImages } from '#cli/commands/demo/pod.ts'
+import { admitted, runScenario, type Scenario } from '#cli/commands/demo/scenario.ts'
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import type { Admission } from '#cli/emulators/apiserver/server.ts'
 import { countersign, recorder } from '#test/cli/harness.ts'
+import { readPage } from '#test/docs/pages.ts'
 
-let stage: Stage
+let env: Environment
 
 beforeAll(async () => {
-  stage = await openStage()
+  env = await startEnvironment()
 })
 
-afterAll(() => stage.close())
+afterAll(() => env.close())
 
 const DENIED = 'admission webhook "validate.countersign.dev" denied the request: '
 
@@ -88,7 +88,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
       allowed: false,
       phases: both,
       message: new RegExp(
-        `^${DENIED}Policy signed-images-excused failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}$`,
+        `^${DENIED}Policy signed-images-exempt failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}$`,
       ),
     })),
     { allowed: true, phases: both, seal: /^unused$/, unpinned: true },
@@ -178,18 +178,18 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
 
 describe('scenarios', () => {
   test('every scenario has its expectation here', () => {
-    expect(SCENARIOS.map(({ name }) => name)).toEqual(Object.keys(OUTCOMES))
+    expect(SCENARIOS.map(({ name }) => name).sort()).toEqual(Object.keys(OUTCOMES).sort())
   })
 
   test.each(
     SCENARIOS.map((scenario) => [`${scenario.name}: ${scenario.title}`, scenario] as const),
   )('%s', async (_, scenario) => {
-    const played: Played = await play(scenario, stage)
-    expect(played.acts.flatMap(({ checks }) => checks.filter(({ holds }) => !holds))).toEqual([])
-    expect(played.ok).toBe(true)
+    const result = await runScenario(scenario, env)
+    expect(result.steps.flatMap(({ checks }) => checks.filter(({ holds }) => !holds))).toEqual([])
+    expect(result.ok).toBe(true)
     const outcomes = OUTCOMES[scenario.name]!
-    expect(played.acts).toHaveLength(outcomes.length)
-    for (const [index, { admission }] of played.acts.entries()) {
+    expect(result.steps).toHaveLength(outcomes.length)
+    for (const [index, { admission }] of result.steps.entries()) {
       expectOutcome(admission, outcomes[index]!)
     }
   })
@@ -210,7 +210,7 @@ function expectOutcome(
     expect(call.response?.allowed).toBe(true)
   }
   if (outcome.allowed && outcome.unpinned === undefined)
-    expect(imagesOf(admission.object)).toEqual([expect.stringMatching(/@sha256:[0-9a-f]{64}$/)])
+    expect(listImages(admission.object)).toEqual([expect.stringMatching(/@sha256:[0-9a-f]{64}$/)])
   if (outcome.seal !== undefined) expect(admission.seal).toMatch(outcome.seal)
   if (outcome.validate !== undefined) expect(validateCall(admission).used).toEqual(outcome.validate)
   if (outcome.warnings !== undefined) expect(admission.warnings[0]).toMatch(outcome.warnings)
@@ -220,11 +220,35 @@ function validateCall(admission: Admission): WebhookCall {
   return admission.calls.find(({ phase }) => phase === 'validate')!
 }
 
+/** Lists the scenarios whose steps were printed. */
+const listDetailed = (out: string) => out.match(/(?<=^✓ )\S+(?=.*\n {2}sent)/gm)
+
+/** Masks what differs from run to run: ports, times and digests. */
+const mask = (text: string) => text.replaceAll(/:\d{5}\b|[\d.]+ ms|sha256:\w+/g, '#')
+
 describe('countersign demo', () => {
+  test('prints three scenarios in full and a line for each other, as the README shows', async () => {
+    const { code, out } = await countersign(['demo'])
+    expect(code, out).toBe(0)
+    expect(listDetailed(out)).toEqual(['signed', 'unsigned', 'forged-outcome'])
+    expect(out.match(/^✓ /gm)).toHaveLength(SCENARIOS.length)
+    expect(out.split('\n').filter((line) => line.length > 100)).toEqual([])
+    const shown = mask(/^✓ signed.*?(?=\n```)/ms.exec(readPage('README.md'))![0]).split('\n')
+    expect(mask(out).split('\n')).toEqual(expect.arrayContaining(shown))
+  }, 180_000)
+
+  test('prints every scenario in full with --verbose', async () => {
+    const { io, ran } = recorder()
+    await runDemo(io, SCENARIOS.slice(3, 5), { output: 'text', verbose: true })
+    expect(listDetailed(ran.out)).toEqual(['wrong-key', 'bundle'])
+  })
+
   test('plays the chosen scenarios and prints what was sent, the patch, the verdict and the time', async () => {
     const { code, out, err } = await countersign(['demo', '--scenario', 'signed', 'unsigned'])
     expect({ code, err }).toEqual({ code: 0, err: '' })
-    expect(out).toMatch(/^✓ signed {2}A signed image is admitted, pinned to its digest {2}\d+ ms$/m)
+    expect(out).toMatch(
+      /^✓ signed {2}A signed image is admitted and pinned to its digest {2}\d+ ms$/m,
+    )
     expect(out).toMatch(/^ {2}sent {6}Pod with 127\.0\.0\.1:\d+\/shop\/api:1\.0, signed/m)
     expect(out).toMatch(/^ {2}mutate {4}\d+ ms · requests: registry 4, KMS 2$/m)
     expect(out).toMatch(
@@ -234,13 +258,12 @@ describe('countersign demo', () => {
     expect(out).toMatch(
       /^ {2}denied {4}admission webhook "validate\.countersign\.dev" denied the request: Policy/m,
     )
-    expect(out).toMatch(/^2 scenarios in \d+\.\d s, every verdict is the right one\.$/m)
-    for (const next of ['countersign dev', 'countersign tokens new', 'countersign build'])
-      expect(out).toContain(next)
+    expect(out).toMatch(/^2 scenarios passed in \d+\.\d s\.$/m)
+    for (const next of ['countersign init', 'countersign dev']) expect(out).toContain(next)
     for (const line of out.split('\n')) expect(line.length).toBeLessThanOrEqual(100)
   })
 
-  test('prints whole requests and answers with --verbose', async () => {
+  test('prints the bodies of chosen scenarios with --verbose', async () => {
     const { out } = await countersign(['demo', '--scenario', 'unsigned', '--verbose'])
     expect(out).toMatch(/^ +"operation": "CREATE",$/m)
     expect(out).toMatch(/^ +"reason": "Forbidden",$/m)
@@ -279,17 +302,16 @@ describe('countersign demo', () => {
     const wrong: Scenario = {
       name: 'wrong',
       title: 'An unsigned image is admitted',
-      async run(on) {
-        const image = await on.image('wrong', 'nobody')
-        const admission = await on.create(pod({ name: 'wrong', image: image.reference }))
-        return [{ sent: 'unsigned Pod', admission, checks: [admitted(admission)] }]
+      async *steps({ push }) {
+        const { tagged } = await push('wrong')
+        yield { sent: 'unsigned Pod', pod: createPod('wrong', tagged), expect: [admitted] }
       },
     }
     const { io, ran } = recorder()
-    expect(await playScenarios(io, [wrong], { output: 'text' })).toBe(1)
+    expect(await runDemo(io, [wrong], { output: 'text' })).toBe(1)
     expect(ran.out).toMatch(/^✗ wrong {2}An unsigned image is admitted/m)
     expect(ran.out).toMatch(/^ {2}✗ {9}admitted$/m)
-    expect(ran.out).toMatch(/^1 of 1 scenario came out wrong: wrong$/m)
+    expect(ran.out).toMatch(/^1 of 1 scenario failed: wrong$/m)
     expect(ran.err).toBe('')
   })
 
@@ -297,7 +319,7 @@ describe('countersign demo', () => {
     const { code, err } = await countersign(['demo', '--scenario', 'everything'])
     expect(code).toBe(2)
     expect(err).toMatch(
-      /^countersign demo: no scenario everything; there are signed, bundle, .*deadline\n$/,
+      /^countersign demo: unknown scenario everything; choose from signed, unsigned, .*deadline\n$/,
     )
   })
 })

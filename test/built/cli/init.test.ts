@@ -41,7 +41,7 @@ describe('init', () => {
   test('the commands of the next steps work in their order, once the token is where they say', async () => {
     const { out } = await init('--cluster', 'prod-eu')
     const guide = await readFile(path.join(folder, 'README.md'), 'utf8')
-    expect(guide).toMatch(/Put the token[^\n]* into `prod-eu\.token`, which git ignores/)
+    expect(guide).toMatch(/Save the token[^\n]* as `prod-eu\.token`, which Git ignores/)
     await writeFile(path.join(folder, 'prod-eu.token'), `${tokenIn(out)}\n`)
     const commands = [
       ...guide.matchAll(/`countersign ((?:lint|build|webhooks) [^`|]*?)(?: \|[^`]*)?`/g),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { policyText } from '#cli/commands/init/files.ts'
+import { renderPolicy } from '#cli/commands/init/policy.ts'
 import { publicGoodSeed } from '#cli/config/trust/seed.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
@@ -12,7 +12,7 @@ const { root, trustedRoot } = publicGoodSeed()
 /** A config in `project/` whose every path is absolute and leads to `elsewhere/`. */
 function project(policies = 'elsewhere/policies') {
   const folder = scratch({
-    'elsewhere/policies/signed.yaml': policyText({ publicKey }),
+    'elsewhere/policies/signed.yaml': renderPolicy({ publicKey }),
     'elsewhere/ca.pem': ca,
     'elsewhere/bundle.pub': publicKey,
     'elsewhere/trusted_root.json': trustedRoot,

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { lendProcess } from '#cli/commands/demo/lambda-process.ts'
+import { patchProcess } from '#cli/commands/demo/lambda-process.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 
@@ -8,23 +8,23 @@ test("bundles get the demo's variables in the place of the user's, who gets them
   vi.stubEnv('DEMO_UNSET', 'mine')
   const env = { DEMO_REPLACED: 'demo', DEMO_UNSET: undefined, DEMO_ADDED: 'demo' }
   const values = () => Object.keys(env).map((name) => process.env[name])
-  const lent = lendProcess(env)
+  const patched = patchProcess(env)
   expect(values()).toEqual(['demo', undefined, 'demo'])
-  lent.restore()
+  patched.restore()
   expect(values()).toEqual(['mine', 'mine', undefined])
 })
 
 test('the log of a bundle has what it writes, and nothing that others write meanwhile', async () => {
   const { write } = process.stdout
-  const lent = lendProcess({})
+  const patched = patchProcess({})
   const lines: string[] = []
-  const running = lent.run(
+  const running = patched.run(
     (line) => lines.push(line),
     () => Promise.resolve().then(() => process.stdout.write('of the bundle')),
   )
   process.stdout.write('')
   await running
-  lent.restore()
+  patched.restore()
   expect(lines).toEqual(['of the bundle'])
   expect(process.stdout.write).toBe(write)
 })

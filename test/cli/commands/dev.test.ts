@@ -143,17 +143,17 @@ describe('dev', () => {
     { actions: 'Audit', lenient: 'Audit' },
     { actions: 'Audit, Warn', lenient: 'Audit and Warn' },
     { actions: 'Deny, Audit', lenient: undefined },
-  ])('tells what [$actions] lets in', async ({ actions, lenient }) => {
+  ])('reports what [$actions] admits', async ({ actions, lenient }) => {
     const text = `${policy('alpha')}  validationActions: [${actions}]\n`
     await writeFile(path.join(folder, 'policies/names.yaml'), text)
     await start()
-    expect(output.includes('policy names denies nothing')).toBe(lenient !== undefined)
+    expect(output.includes('policy names is not enforced')).toBe(lenient !== undefined)
     await submit('beta')
     expect(await submit('alpha')).toBe(lenient ? '' : denial('alpha'))
-    expect(output.match(/Deny would refuse.*/g)).toEqual(
+    expect(output.match(/admitted by .*/g)).toEqual(
       lenient
         ? [
-            `Deny would refuse what ${lenient} lets in: Policy names failed: the name alpha is taken`,
+            `admitted by ${lenient}, would be denied by Deny: Policy names failed: the name alpha is taken`,
           ]
         : null,
     )
@@ -251,7 +251,7 @@ describe('dev', () => {
     await said(/^reloaded: names$/m)
     expect([await submit('alpha'), await submit('beta')]).toEqual(['', denial('beta')])
     await writeFile(file, policy('gamma').replace('!=', '!!'))
-    await said(/^not reloaded, the last good policies stay: .*policies: 1 error$/m)
+    await said(/^reload failed, keeping the previous policies: .*policies: 1 error$/m)
     expect(output).toMatch(/^ {2}\S+names\.yaml:\d+:\d+ {2}spec\.validations\[0\]\.expression: /m)
     expect([await submit('gamma'), await submit('beta')]).toEqual(['', denial('beta')])
   })
@@ -266,7 +266,7 @@ describe('dev', () => {
     await writeFile(path.join(folder, 'countersign.yaml'), CONFIG + entry)
     await start()
     await writeFile(file, '{}')
-    await said(/^not reloaded, the last good policies stay: .*countersign\.yaml: 1 error$/m)
+    await said(/^reload failed, keeping the previous policies: .*countersign\.yaml: 1 error$/m)
     expect(output).toMatch(
       /^ {2}\S+countersign\.yaml:8:\d+ {2}trust\[0\]\.trustedRoot: trusted root: /m,
     )

@@ -61,7 +61,7 @@ describe('init --target', () => {
   })
 
   test.each([
-    ['--target cloudflare --region eu-west-1', '--region  is for AWS KMS'],
+    ['--target cloudflare --region eu-west-1', '--region  applies to AWS KMS'],
     [
       '--target cloudflare --endpoint https://a.test/below',
       '--endpoint  expected https://host for',
@@ -69,7 +69,7 @@ describe('init --target', () => {
     ['--target server', '--endpoint  expected https://host[:port]'],
     ['--target server --endpoint https://a$(id).test', '--endpoint  expected https://host'],
     ['--target aws --endpoint https://a.test', '--certificate-arn  expected the ARN'],
-    [`--target aws --certificate-arn ${ARN}`, '--certificate-arn  is for --target aws with'],
+    [`--target aws --certificate-arn ${ARN}`, '--certificate-arn  requires --target aws and'],
     [
       `--target aws --endpoint https://a.test --region us-east-1 --certificate-arn ${ARN}`,
       '--certificate-arn  is in eu-west-1',
@@ -80,8 +80,8 @@ describe('init --target', () => {
   })
 
   test.each([
-    ['package.json', '--target aws', /Name a folder of its own, such as .*admission$/m],
-    ['image-signing.pub', '--key', /Name a folder of its own, such as .*admission$/m],
+    ['package.json', '--target aws', /Use a new folder, such as .*admission$/m],
+    ['image-signing.pub', '--key', /Use a new folder, such as .*admission$/m],
   ])('with %s in the way, says what to do and changes nothing', async (name, options, advice) => {
     await writeFile(inside(name), 'mine')
     await writeFile(inside('.gitignore'), 'mine')

@@ -111,9 +111,9 @@ describe('init', () => {
     expect(code).toBe(2)
     expect(err).toBe(
       [
-        `countersign init: ${folder} has a project already; nothing is written over, and nothing was written`,
-        `  ${path.join(folder, 'countersign.yaml')}  is there`,
-        `  ${path.join(folder, 'image-signing.key')}  is there`,
+        `countersign init: ${folder} already contains a project; nothing was written`,
+        `  ${path.join(folder, 'countersign.yaml')}  already exists`,
+        `  ${path.join(folder, 'image-signing.key')}  already exists`,
         '',
       ].join('\n'),
     )
@@ -139,7 +139,7 @@ describe('init', () => {
     await writeFile(path.join(folder, '.gitignore'), 'mine\n')
     const { code, err } = await init()
     expect([code, await read('.gitignore')]).toEqual([0, 'mine\n'])
-    expect(err).toMatch(/is left as it is; have in it:\n[\s\S]*^\*\.key$/m)
+    expect(err).toMatch(/was not changed; add these lines:\n[\s\S]*^\*\.key$/m)
   })
 
   test('takes nothing that a config could not hold, and says all of it', async () => {

@@ -4,7 +4,7 @@ import path from 'node:path'
 import picocolors from 'picocolors'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
-import { devLog } from '#cli/commands/dev/log.ts'
+import { createDevLog } from '#cli/commands/dev/log.ts'
 import { print, printError } from '#cli/common/output.ts'
 import { jsonLog } from '#functions/adapters/log.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -103,7 +103,7 @@ describe('text from outside stays text', () => {
 
   test('in the log of dev', () => {
     const { io, ran } = recorder()
-    const log = devLog(io, { policies: [] } as unknown as Deployment)
+    const log = createDevLog(io, { policies: [] } as unknown as Deployment)
     const policies = [{ policy: 'signed', status: 'failed-open', message: TEXT }]
     log({ level: 'info', event: 'decision', name: TEXT, message: TEXT, policies })
     expectText(ran.out)

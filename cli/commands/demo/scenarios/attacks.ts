@@ -1,187 +1,169 @@
-import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { forgedPod, type SealedPod } from '../forgery.ts'
-import { pinnedReference } from '../images.ts'
-import { annotationsOf, metadataOf, pod, withImage } from '../pod.ts'
+import type { Environment } from '../environment.ts'
+import { createPod, getAnnotations, withImage, withMetadata } from '../pod.ts'
 import {
   admitted,
+  check,
   denied,
+  deniedAsUnsigned,
   type Scenario,
   sealAccepted,
-  sealRefused,
-  unsigned,
-  verifiedLive,
+  sealRejected,
+  verifiedAgain,
 } from '../scenario.ts'
-import type { Stage } from '../stage.ts'
-
-/** No mutating webhook and cold caches, so that only the seal could get the image admitted. */
-const BARE = { cold: true, mutating: false }
-
-/** Longer than a seal's lifetime plus the allowed clock skew, milliseconds. */
-const PAST_ITS_LIFETIME_MS = 130_000
+import { backdate, forgePod, type SealedPod } from '../seals.ts'
 
 /**
- * Attacks by a user who can create Pods, read other Pods' annotations, or run a later webhook.
- * Replays run without the mutating webhook, which would overwrite the annotations before validate
- * sees them.
+ * Replays run with empty caches and without the mutating webhook, which would overwrite the
+ * annotations. Only the seal could then get the image admitted.
  */
+const VALIDATE_ONLY = { cold: true, mutating: false }
+
+/** This is longer than a seal's lifetime plus the allowed clock skew. */
+const EXPIRED_MS = 130_000
+
+/** These attacks need a user who can create Pods, read other Pods, or run a later webhook. */
 export const ATTACKS: readonly Scenario[] = [
   {
     name: 'forged-outcome',
-    title: 'A forged outcome annotation is worth nothing',
-    async run(stage) {
-      const image = await stage.image('forged', 'nobody')
-      const object = forgedPod('forged', image, await sealedPod(stage, 'forged-from'))
-      const full = await stage.create(object)
-      const bare = await stage.create(object, BARE)
-      const [before, after] = [annotationsOf(object), annotationsOf(full.object)]
-      const replaced = [OUTCOMES_ANNOTATION, SEAL_ANNOTATION].every(
-        (key) => before[key] !== after[key],
+    title: 'A forged seal and outcome annotation are rejected',
+    async *steps(env) {
+      const image = await env.push('forged')
+      const pod = forgePod('forged', image, await admitPod(env, 'forged-from'))
+      const replaced = check('mutate replaced both annotations', ({ object }) =>
+        [OUTCOMES_ANNOTATION, SEAL_ANNOTATION].every(
+          (key) => getAnnotations(pod)[key] !== getAnnotations(object)[key],
+        ),
       )
-      return [
-        {
-          sent: 'unsigned Pod with an outcome that says pass, and a seal right in all but the key it was made with',
-          admission: full,
-          checks: [
-            denied(full, unsigned(image)),
-            { what: 'mutate replaced both annotations', holds: replaced },
-          ],
-        },
-        {
-          sent: 'the same where the mutating webhook is not registered',
-          admission: bare,
-          checks: [denied(bare, unsigned(image)), sealRefused(bare)],
-        },
-      ]
+      yield {
+        sent: 'Pod with an unsigned image, a passing outcome, and a seal made with another key',
+        pod,
+        expect: [deniedAsUnsigned(image), replaced],
+      }
+      yield {
+        sent: 'the same Pod in a cluster without the mutating webhook',
+        pod,
+        ...VALIDATE_ONLY,
+        expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
+      }
     },
   },
   {
     name: 'replay-image',
-    title: 'A seal replayed onto another image does not count',
-    async run(stage) {
-      const original = await sealedPod(stage, 'replay-image')
-      const image = await stage.image('stowaway', 'nobody')
-      const object = withImage(original.object, pinnedReference(image))
-      const admission = await stage.create(object, BARE)
-      const sent = 'an admitted Pod once more, seal and all, with an unsigned image in it'
-      const checks = [denied(admission, unsigned(image)), verifiedLive(admission)]
-      return [{ sent, admission, checks }]
+    title: 'A seal does not cover another image',
+    async *steps(env) {
+      const { pod } = await admitPod(env, 'replay-image')
+      const image = await env.push('stowaway')
+      yield {
+        sent: 'a copy of an admitted Pod and its seal, with an unsigned image',
+        pod: withImage(pod, image.pinned),
+        ...VALIDATE_ONLY,
+        expect: [deniedAsUnsigned(image), verifiedAgain],
+      }
     },
   },
   {
     name: 'replay-namespace',
-    title: 'A seal replayed into another namespace does not count',
-    async run(stage) {
-      const { object, image } = await withdrawnPod(stage, 'replay-namespace')
-      const control = await stage.create(object, BARE)
-      const moved = { ...object, metadata: { ...metadataOf(object), namespace: 'payments' } }
-      const admission = await stage.create(moved, BARE)
-      return [
-        {
-          sent: 'for comparison, an admitted Pod once more where it was; its signature was withdrawn a moment ago',
-          admission: control,
-          checks: [admitted(control), sealAccepted(control)],
-        },
-        {
-          sent: 'the same Pod, seal and all, in namespace payments',
-          admission,
-          checks: [denied(admission, unsigned(image)), sealRefused(admission)],
-        },
-      ]
+    title: 'A seal is rejected in another namespace',
+    async *steps(env) {
+      const { pod, image } = await admitThenUnsign(env, 'replay-namespace')
+      yield {
+        sent: 'for comparison, a copy of an admitted Pod whose signature was just deleted',
+        pod,
+        ...VALIDATE_ONLY,
+        expect: [admitted, sealAccepted],
+      }
+      yield {
+        sent: 'the same Pod and seal in namespace payments',
+        pod: withMetadata(pod, { namespace: 'payments' }),
+        ...VALIDATE_ONLY,
+        expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
+      }
     },
   },
   {
     name: 'replay-cluster',
-    title: 'A seal replayed into another cluster does not count',
-    async run(stage) {
-      const { object, image } = await withdrawnPod(stage, 'replay-cluster')
-      const admission = await stage.create(object, { ...BARE, cluster: 'prod-us' })
-      const sent =
-        'an admitted Pod of prod-eu, seal and all, in prod-us; its signature was withdrawn a moment ago'
-      const checks = [denied(admission, unsigned(image)), sealRefused(admission)]
-      return [{ sent, admission, checks }]
+    title: 'A seal is rejected in another cluster',
+    async *steps(env) {
+      const { pod, image } = await admitThenUnsign(env, 'replay-cluster')
+      yield {
+        sent: 'a Pod sealed in prod-eu and sent to prod-us; its signature was just deleted',
+        pod,
+        ...VALIDATE_ONLY,
+        cluster: 'prod-us',
+        expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
+      }
     },
   },
   {
     name: 'replay-expired',
-    title: 'A seal replayed after its lifetime does not count',
-    async run(stage) {
-      const { object, image } = await withdrawnPod(stage, 'replay-expired')
-      const admission = await stage.create(
-        await stage.backdated(object, PAST_ITS_LIFETIME_MS),
-        BARE,
-      )
-      const sent =
-        'a Pod with a genuine seal of 130 seconds ago; its signature was withdrawn meanwhile'
-      const checks = [denied(admission, unsigned(image)), sealRefused(admission)]
-      return [{ sent, admission, checks }]
+    title: 'An expired seal is rejected',
+    async *steps(env) {
+      const { pod, image } = await admitThenUnsign(env, 'replay-expired')
+      yield {
+        sent: 'a Pod sealed 130 seconds ago; its signature was deleted since',
+        pod: await backdate(pod, EXPIRED_MS, env.keyRing),
+        ...VALIDATE_ONLY,
+        expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
+      }
     },
   },
   {
     name: 'swapped',
-    title: 'An image swapped by a later webhook is denied',
-    async run(stage) {
-      const good = await stage.image('swapped', 'release')
-      const bad = await stage.image('swapped-in', 'nobody')
-      const object = pod({ name: 'swapped', image: good.reference })
-      const swapFor = (image: string) => [(before: JsonObject) => withImage(before, image)]
-      const pinned = await stage.create(object, { later: swapFor(pinnedReference(bad)) })
-      const tagged = await stage.create(object, { later: swapFor(bad.reference) })
-      const again = await stage.create(object, {
-        later: swapFor(bad.reference),
+    title: 'An image swapped in by a later webhook is denied',
+    async *steps({ push }) {
+      const good = await push('swapped', { signer: 'release-key' })
+      const bad = await push('swapped-in')
+      const pod = createPod('swapped', good.tagged)
+      yield {
+        sent: `Pod with ${good.tagged}, signed; a later webhook replaces it with ${bad.pinned}`,
+        pod,
+        later: [(object) => withImage(object, bad.pinned)],
+        expect: [deniedAsUnsigned(bad), verifiedAgain],
+      }
+      yield {
+        sent: 'the same, but replaced with an image by tag',
+        pod,
+        later: [(object) => withImage(object, bad.tagged)],
+        expect: [denied(`Policy signed-images failed: image ${bad.tagged} does not have a digest`)],
+      }
+      yield {
+        sent: 'the same with reinvocationPolicy: IfNeeded, so that mutate sees the new image',
+        pod,
+        later: [(object) => withImage(object, bad.tagged)],
         reinvocation: 'IfNeeded',
-      })
-      return [
-        {
-          sent: `Pod with signed ${good.reference}; a later webhook puts ${pinnedReference(bad)} in its place`,
-          admission: pinned,
-          checks: [denied(pinned, unsigned(bad)), verifiedLive(pinned)],
-        },
-        {
-          sent: 'the same, swapped for an image by tag',
-          admission: tagged,
-          checks: [
-            denied(
-              tagged,
-              `Policy signed-images failed: image ${bad.reference} does not have a digest`,
-            ),
-          ],
-        },
-        {
-          sent: 'the same with reinvocationPolicy: IfNeeded, so that mutate sees the swapped image',
-          admission: again,
-          checks: [denied(again, unsigned(bad))],
-        },
-      ]
+        expect: [deniedAsUnsigned(bad)],
+      }
     },
   },
   {
     name: 'tampered',
-    title: 'A manifest that does not hash to its digest is denied',
-    async run(stage) {
-      const image = await stage.image('tampered', 'release')
+    title: 'A manifest that does not match its digest is denied',
+    async *steps({ push, registry }) {
+      const image = await push('tampered', { signer: 'release-key' })
       const manifest = new RegExp(`manifests/${image.digest}$`)
-      const heal = stage.registry.errors.add({ kind: 'wrong-bytes' }, { on: manifest })
-      const object = pod({ name: 'tampered', image: pinnedReference(image) })
-      const admission = await stage.create(object, { cold: true })
-      heal()
-      const sent = `Pod with ${pinnedReference(image)}, which is signed; the registry serves other bytes for it`
-      return [{ sent, admission, checks: [denied(admission, /hashes to sha256:/)] }]
+      const restore = registry.errors.add({ kind: 'wrong-bytes' }, { on: manifest })
+      yield {
+        sent: `Pod with ${image.pinned}, signed, but the registry serves other bytes`,
+        pod: createPod('tampered', image.pinned),
+        cold: true,
+        expect: [denied(/hashes to sha256:/)],
+      }
+      restore()
     },
   },
 ]
 
-/** A Pod as it is stored after it was admitted with a signed image. */
-async function sealedPod(stage: Stage, name: string): Promise<SealedPod> {
-  const image = await stage.image(name, 'release')
-  const object = pod({ name, image: image.reference })
-  const admission = await stage.create(object)
-  return { object: admission.object ?? object, image }
+/** Admits a Pod with a signed image and returns it as stored. */
+async function admitPod({ push, submit }: Environment, name: string): Promise<SealedPod> {
+  const image = await push(name, { signer: 'release-key' })
+  const pod = createPod(name, image.tagged)
+  return { pod: (await submit(pod)).object ?? pod, image }
 }
 
-/** An admitted Pod whose image's signature was then deleted, so only the seal vouches for it. */
-async function withdrawnPod(stage: Stage, name: string): Promise<SealedPod> {
-  const original = await sealedPod(stage, name)
-  stage.withdraw(original.image)
-  return original
+/** Admits a Pod and deletes its image's signature, so that only the seal proves it. */
+async function admitThenUnsign(env: Environment, name: string): Promise<SealedPod> {
+  const sealed = await admitPod(env, name)
+  env.deleteSignature(sealed.image)
+  return sealed
 }

@@ -1,79 +1,68 @@
-import { type DemoImage, pinnedReference } from '../images.ts'
-import { pod } from '../pod.ts'
-import { denied, type Scenario, within } from '../scenario.ts'
+import type { DemoImage } from '../images.ts'
+import { createPod } from '../pod.ts'
+import { type Check, check, denied, type Scenario } from '../scenario.ts'
 
-/** A generous bound on the response time of a function that fails fast, milliseconds. */
-const SOON_MS = 3000
+/** A function that fails fast responds well within this time, even on a busy machine. */
+const FAIL_FAST_MS = 3000
+const COLD = { cold: true, preloaded: true }
 
-/** Registry and KMS outages: a denial with the reason arrives before the API server times out. */
+/** During an outage, a denial with the reason arrives before the API server times out. */
 export const OUTAGES: readonly Scenario[] = [
   {
     name: 'registry-down',
-    title: 'While the registry is down, nothing unproven gets in',
-    async run(stage) {
-      const image = await stage.image('registry-down', 'release')
-      const heal = stage.registry.errors.add({ kind: 'down' })
-      const object = pod({ name: 'registry-down', image: pinnedReference(image) })
-      const admission = await stage.create(object, { cold: true, preloaded: true })
-      heal()
-      const sent = `Pod with ${pinnedReference(image)}, signed, while the registry cuts every connection`
-      const checks = [
-        denied(admission, couldNotVerify(image, /connection failed \([A-Z_]+\)$/)),
-        within(admission, SOON_MS),
-      ]
-      return [{ sent, admission, checks }]
+    title: 'While the registry is down, unverified images are denied',
+    async *steps({ push, registry }) {
+      const image = await push('registry-down', { signer: 'release-key' })
+      const restore = registry.errors.add({ kind: 'down' })
+      yield {
+        sent: `Pod with ${image.pinned}, signed, while the registry drops every connection`,
+        pod: createPod('registry-down', image.pinned),
+        ...COLD,
+        expect: [deniedByError(image, /connection failed \([A-Z_]+\)$/), within(FAIL_FAST_MS)],
+      }
+      restore()
     },
   },
   {
     name: 'kms-down',
-    title: 'While KMS is down, nothing unproven gets in',
-    async run(stage) {
-      const image = await stage.image('kms-down', 'release')
-      stage.kms.fail({ kind: 'down' })
-      const object = pod({ name: 'kms-down', image: pinnedReference(image) })
-      const admission = await stage.create(object, { cold: true, preloaded: true })
-      stage.kms.fail(undefined)
-      const sent = `Pod with ${pinnedReference(image)}, signed, while KMS cuts every connection`
-      const checks = [
-        denied(
-          admission,
-          couldNotVerify(image, /KMS GetPublicKey of alias\/countersign-release .+$/),
-        ),
-        within(admission, SOON_MS),
-      ]
-      return [{ sent, admission, checks }]
+    title: 'While KMS is down, unverified images are denied',
+    async *steps({ push, kms }) {
+      const image = await push('kms-down', { signer: 'release-key' })
+      kms.fail({ kind: 'down' })
+      const cause = /KMS GetPublicKey of alias\/countersign-release .+$/
+      yield {
+        sent: `Pod with ${image.pinned}, signed, while KMS drops every connection`,
+        pod: createPod('kms-down', image.pinned),
+        ...COLD,
+        expect: [deniedByError(image, cause), within(FAIL_FAST_MS)],
+      }
+      kms.fail(undefined)
     },
   },
   {
     name: 'deadline',
-    title: 'A registry that stalls is not waited for longer than the API server waits',
-    async run(stage) {
-      const image = await stage.image('deadline', 'release')
-      const heal = stage.registry.errors.add({ kind: 'stall' })
-      const object = pod({ name: 'deadline', image: pinnedReference(image) })
-      const admission = await stage.create(object, {
-        cold: true,
-        preloaded: true,
+    title: 'If the registry hangs, the denial arrives before the webhook times out',
+    async *steps({ push, registry }) {
+      const image = await push('deadline', { signer: 'release-key' })
+      const restore = registry.errors.add({ kind: 'stall' })
+      yield {
+        sent: `Pod with ${image.pinned}, signed, with timeoutSeconds: 2 and a registry that hangs`,
+        pod: createPod('deadline', image.pinned),
+        ...COLD,
         timeoutSeconds: 2,
-      })
-      heal()
-      const sent = `Pod with ${pinnedReference(image)}, signed, timeoutSeconds: 2, and a registry that never answers`
-      const checks = [
-        denied(admission, couldNotVerify(image, /not answered before the deadline$/)),
-        within(admission, 2000),
-      ]
-      return [{ sent, admission, checks }]
+        expect: [deniedByError(image, /not answered before the deadline$/), within(2000)],
+      }
+      restore()
     },
   },
 ]
 
-/** Matches the denial message of an inconclusive verification. */
-function couldNotVerify(image: DemoImage, why: RegExp): RegExp {
-  return new RegExp(
-    `^Policy signed-images error: .*could not verify image ${literal(pinnedReference(image))}, .*${why.source}`,
-  )
+function deniedByError(image: DemoImage, cause: RegExp): Check {
+  const reference = image.pinned.replaceAll('.', '\\.')
+  const start = `^Policy signed-images error: .*could not verify image ${reference}, `
+  return denied(new RegExp(`${start}.*${cause.source}`))
 }
 
-function literal(text: string): string {
-  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
+function within(ms: number): Check {
+  return check(`responded within ${ms} ms`, ({ calls }) => calls.every((call) => call.ms < ms))
 }

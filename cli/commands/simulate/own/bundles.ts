@@ -17,7 +17,7 @@ import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { functionUrl } from '../../demo/function-url.ts'
-import { lendProcess } from '../../demo/lambda-process.ts'
+import { patchProcess } from '../../demo/lambda-process.ts'
 
 /** The app of each phase. */
 export type PhaseApps = Record<Phase, App> & { close(): void }
@@ -62,8 +62,8 @@ export async function startBundles(
   ports: { env: NodeJS.ProcessEnv; fetch: FetchPort },
 ): Promise<PhaseApps> {
   const copies = await mkdtemp(path.join(tmpdir(), 'countersign-simulate-'))
-  const lent = lendProcess(ports.env)
-  const quietly = <T>(work: () => T) => lent.run(() => undefined, work)
+  const patched = patchProcess(ports.env)
+  const quietly = <T>(work: () => T) => patched.run(() => undefined, work)
   const { fetch } = globalThis
   // Bundles of earlier releases call the global one, and use as much of it as a FetchPort has.
   globalThis.fetch = ports.fetch as typeof fetch
@@ -71,7 +71,7 @@ export async function startBundles(
   const close = () => {
     globalThis.fetch = fetch
     lendFetch(undefined)
-    lent.restore()
+    patched.restore()
     rmSync(copies, { recursive: true, force: true })
   }
   const start = async (phase: Phase) => {

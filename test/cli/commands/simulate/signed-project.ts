@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { onTestFinished } from 'vitest'
-import { policyText } from '#cli/commands/init/files.ts'
+import { renderPolicy } from '#cli/commands/init/policy.ts'
 import { hashOf } from '#cli/common/token.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
@@ -65,7 +65,10 @@ export async function signedProject() {
   }
   const files = {
     config: [config],
-    'policies/signed.yaml': policyText({ publicKey: PUBLIC_KEY }).replace(': [Audit]', ': [Deny]'),
+    'policies/signed.yaml': renderPolicy({ publicKey: PUBLIC_KEY }).replace(
+      ': [Audit]',
+      ': [Deny]',
+    ),
     signed: pod('signed'),
     unsigned: pod('unsigned'),
     token: TOKEN,

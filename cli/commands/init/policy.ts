@@ -1,0 +1,90 @@
+import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+
+/** The KMS key that a project without `--target` tells its user to create. */
+export const SIGNING_KEY = 'awskms:///alias/image-signing'
+
+interface PolicyOptions {
+  /** A PEM public key. Without one, the policy uses `kmsKey`. */
+  publicKey?: string | undefined
+  kmsKey?: string
+  action?: 'Audit' | 'Deny'
+  attestor?: string
+  /** How denial messages refer to the key. */
+  keyName?: string
+}
+
+/** Renders the policy that requires a signature on every image. The defaults are those of `init`. */
+export function renderPolicy({
+  publicKey,
+  kmsKey = SIGNING_KEY,
+  action = 'Audit',
+  attestor = 'project',
+  keyName = 'the key of this project',
+}: PolicyOptions): string {
+  const key = publicKey === undefined ? `kms: ${kmsKey}` : `data: |\n${indent(publicKey, 12)}`
+  return `# Every image of a Pod or workload, in a container or a volume, must be signed with ${keyName}.
+apiVersion: policies.kyverno.io/v1
+kind: ImageValidatingPolicy
+metadata:
+  name: signed-images
+spec:
+  # Deny rejects unsigned images. Audit admits them and reports them in audit annotations and logs.
+  validationActions: [${action}]
+  failurePolicy: Fail
+  matchConstraints:
+    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        # kubectl debug adds its container through pods/ephemeralcontainers.
+        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [daemonsets, deployments, replicasets, statefulsets]
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, jobs]
+  matchConditions:
+    # Skip updates that do not change the Pod spec or template. With Deny, the API server evaluates
+    # this condition itself, so scaling and removing finalizers work while the webhooks are down.
+    # On creation, Kyverno passes an empty oldObject instead of null.
+    - name: something-new-runs
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
+  # Only matching images are checked. To limit the policy to your registry, use ghcr.io/your-org/*.
+  matchImageReferences:
+    - glob: "*"
+  # Containers of every kind are found automatically. Image volumes must be listed.
+  images:
+    - name: volumes
+      expression: >-
+${indent(IMAGE_VOLUMES, 8)}
+  attestors:
+    - name: ${attestor}
+      cosign:
+        key:
+          ${key}
+        ctlog:
+          # Check the key only, without a transparency log.
+          insecureIgnoreTlog: true
+  variables:
+    # images has a list for each kind of container, and one for the volumes.
+    - name: unsigned
+      expression: >-
+        images.map(name, images[name]).flatten()
+          .filter(image, verifyImageSignatures(image, [attestors.${attestor}]) == 0)
+  validations:
+    - expression: variables.unsigned.size() == 0
+      message: an image is not signed by ${keyName}
+      messageExpression: '"not signed by ${keyName}: " + variables.unsigned.distinct().join(", ")'
+`
+}
+
+function indent(text: string, spaces: number): string {
+  return text.trimEnd().replaceAll(/^/gm, ' '.repeat(spaces))
+}

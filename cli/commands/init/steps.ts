@@ -1,0 +1,68 @@
+import { GUIDE_INTRO, POLICY_FILE, PRIVATE_KEY_FILE, type Project, STEPS_FILE } from './files.ts'
+import type { InitOptions } from './options.ts'
+import { type NextStep, TARGETS } from './targets.ts'
+import { type NewFile, SECRET_MODE } from './write.ts'
+
+/** Returns a target's files and ignore patterns, and the steps up to registering the webhooks. */
+export async function planDeployment(
+  target: keyof typeof TARGETS,
+  { project, token, options }: { project: Project; token: string; options: InitOptions },
+): Promise<{ files: NewFile[]; ignored: string; steps: NextStep[] }> {
+  const {
+    files,
+    ignored,
+    redeploy,
+    clientFlags = '',
+    ...setup
+  } = await TARGETS[target](project, options)
+  const tokenFile = { name: `${project.cluster}.token`, text: `${token}\n`, mode: SECRET_MODE }
+  const cluster = `--cluster ${project.cluster} --token-file ${tokenFile.name}${clientFlags}`
+  const steps = [
+    ...setup.steps,
+    { text: 'Check the deployment.', commands: [`countersign doctor ${cluster}`] },
+    {
+      text: 'Register the webhooks in the cluster of your current kubectl context.',
+      commands: [`countersign webhooks ${cluster} | kubectl apply -f -`],
+    },
+  ]
+  const secrets = [
+    ...files.filter(({ mode }) => mode === SECRET_MODE).map(({ name }) => name),
+    ...(project.publicKey === undefined ? [] : [PRIVATE_KEY_FILE]),
+  ]
+  // The patterns are anchored, so that files with the same names in other folders stay tracked.
+  const patterns = ['/.countersign/', '/*.token', ...secrets.map((name) => `/${name}`), ...ignored]
+  const guide = renderSteps(project, { steps, redeploy, secrets: [tokenFile.name, ...secrets] })
+  return {
+    files: [...files, tokenFile, { name: STEPS_FILE, text: guide }],
+    ignored: `# Countersign: secrets and build output.\n${patterns.join('\n')}\n`,
+    steps,
+  }
+}
+
+function renderSteps(
+  { publicKey, kms, region }: Project,
+  parts: { steps: readonly NextStep[]; redeploy: readonly string[]; secrets: readonly string[] },
+): string {
+  const block = (commands: readonly string[], indent = '') =>
+    ['```sh', ...commands, '```'].map((line) => `${indent}${line}`).join('\n')
+  const steps = parts.steps.map(
+    ({ text, commands }, index) => `${index + 1}. ${text}\n\n${block(commands, '   ')}`,
+  )
+  const key = publicKey === undefined ? `${kms.signing} --region ${region}` : PRIVATE_KEY_FILE
+  return `${GUIDE_INTRO} Git ignores the secrets, so keep ${parts.secrets.map((name) => `\`${name}\``).join(', ')} in your secret store.
+
+## Deploy
+
+Run the commands in this folder.
+
+${steps.join('\n\n')}
+
+## Enforce
+
+The policy starts in Audit mode. Limit its \`matchImageReferences\` to your registry, and sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
+
+When \`countersign report\` shows no failures for images that you need, set \`validationActions: [Deny]\`. After every change, deploy and then register the webhooks again:
+
+${block(parts.redeploy)}
+`
+}
