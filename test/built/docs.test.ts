@@ -1,5 +1,6 @@
+import { cp } from 'node:fs/promises'
+import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { freePort } from '#test/cluster/parts/ports.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import {
   type Block,
@@ -18,7 +19,7 @@ import { startRelay } from './relay.ts'
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
   /^(countersign (init|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens)|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
-/** Pages that test/cluster/getting-started.test.ts follows. */
+/** These pages have tests of their own: below, and in test/cluster/getting-started.test.ts. */
 const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 
 const pages = PAGES.filter((page) => !WALK_THROUGHS.includes(page)).map((page) => ({
@@ -40,12 +41,14 @@ async function offlineTerminal() {
   return { ...terminal, folder: workspace.folder }
 }
 
-test('the README leads to a Pod that dev denies, without a cluster or a network', async () => {
-  const readme = readPage('README.md').replaceAll('8443', String(await freePort()))
+test("the README's quick start denies one image and admits the other, offline", async () => {
+  const readme = readPage('README.md')
   const terminal = await offlineTerminal()
-  const printed = await terminal.startDev(blockUnder(readme, 'Start the webhooks'))
-  await terminal.paste(blockUnder(readme, 'Deny a Pod without a cluster'))
-  expect(printed()).toContain('validate deny CREATE my-cluster/default/v1/Pod/web')
+  await cp(path.join(ROOT, 'examples'), path.join(terminal.folder, 'examples'), { recursive: true })
+  const denied = blockUnder(readme, 'Quick start')
+  // The reader's shell stays in the folder, although the command fails.
+  await terminal.paste({ ...denied, text: `trap 'pwd > ~/.cwd' EXIT\n${denied.text}` }, 1)
+  await terminal.paste(blockUnder(readme, 'Quick start', 1))
 })
 
 test.each(pages.filter(({ blocks }) => blocks.some(isLocal)))(
