@@ -391,12 +391,12 @@ describe('dev', () => {
     expect(output).toContain('a deployment without policies would admit everything')
   })
 
-  test('does not start with a policy that has a fault', async () => {
+  test('does not start with a policy that has an error', async () => {
     await writeFile(path.join(folder, 'policies/names.yaml'), policy('a').replace('spec:', 'spek:'))
     await start()
     expect(await ended).toBe(2)
     expect(output).toMatch(
-      /^countersign dev: .*policies: \d faults?\n {2}.*names\.yaml:\d+:\d+ {2}/,
+      /^countersign dev: .*policies: \d errors?\n {2}.*names\.yaml:\d+:\d+ {2}/,
     )
   })
 })
