@@ -244,7 +244,7 @@ describe('dev', () => {
     await said(/^\d\d:\d\d:\d\d image-review deny prod\/shop\/v1\/Pod {2}\d+ ms/m)
   })
 
-  test('takes over a changed policy, and keeps the last good set when one has a fault', async () => {
+  test('takes over a changed policy, and keeps the last good set when one has an error', async () => {
     await start()
     const file = path.join(folder, 'policies/names.yaml')
     await writeFile(file, policy('beta'))
