@@ -49,7 +49,7 @@ async function helperLogin(
   host: string,
   { env, signal }: Pick<Io, 'env' | 'signal'>,
 ): Promise<RegistryCredential | undefined> {
-  const config = jsonIn((await readTextIfThere(dockerConfigFile(env))) ?? '')
+  const config = parseSecretJson((await readTextIfThere(dockerConfigFile(env))) ?? '')
   const server = host === DOCKER_HUB.host ? DOCKER_HUB.server : host
   const name = dig(config, 'credHelpers', server) ?? dig(config, 'credsStore')
   if (typeof name !== 'string' || name === '') return undefined
@@ -61,7 +61,7 @@ async function helperLogin(
   if (code !== 0 && output.trim() === NOT_FOUND) return undefined
   if (code === 'ENOENT') throw failed('is not on the PATH')
   if (code !== 0) throw failed(code ? `failed (${code}); run it to see why` : 'timed out')
-  const answer = jsonIn(output)
+  const answer = parseSecretJson(output)
   if (!isJsonObject(answer)) throw failed('returned no credentials')
   const [username, secret] = [dig(answer, 'Username'), dig(answer, 'Secret')]
   if (typeof username !== 'string' || typeof secret !== 'string' || secret === '') return undefined
@@ -82,7 +82,7 @@ function ask(program: string, server: string, { env, signal }: Pick<Io, 'env' | 
 }
 
 /** Undefined for invalid JSON, whose error would quote the text. */
-function jsonIn(text: string): JsonValue | undefined {
+export function parseSecretJson(text: string): JsonValue | undefined {
   try {
     return parseJson(text)
   } catch {

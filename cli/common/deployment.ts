@@ -2,7 +2,7 @@ import path from 'node:path'
 import { readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { loadPolicyFolder, type TellNote, toDiagnostic } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
-import { countErrors } from '#cli/files/errors.ts'
+import { countErrors } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { located, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
@@ -12,7 +12,6 @@ import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/error
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Io } from './io.ts'
 
-/** A deployment loaded from disk, with its source paths and warnings. */
 export interface DeploymentFiles {
   deployment: Deployment
   /** The config's policy folder, as a path usable from the working directory. */

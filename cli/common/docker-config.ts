@@ -4,7 +4,6 @@ import { readTextIfThere } from '#cli/files/read.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
 
-/** Registry credentials from the user's Docker config, with warnings to print. */
 export interface DockerLogins {
   credentials: CredentialsPort
   notes: readonly string[]

@@ -1,4 +1,4 @@
-import { countErrors } from '#cli/files/errors.ts'
+import { countErrors } from '#cli/files/read.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'

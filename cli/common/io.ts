@@ -11,7 +11,6 @@ export interface Io {
   env: Readonly<Record<string, string | undefined>>
   /** Colours for text on `out`; all of them the identity under NO_COLOR or when `out` is no terminal. */
   colors: ReturnType<typeof createColors>
-  /** Columns of the terminal. */
   columns: number
   /** Ends commands that run until they are stopped. */
   signal: AbortSignal
@@ -37,7 +36,6 @@ export type ExitCode = 0 | 1 | 2
 export type Format = 'text' | 'json' | 'yaml'
 export const FORMATS: readonly Format[] = ['text', 'json', 'yaml']
 
-/** The context passed to every command factory. */
 export interface Cli {
   io: Io
   /** Wraps `work` as a commander action that records its exit code and prints what it throws. */

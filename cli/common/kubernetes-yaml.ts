@@ -19,12 +19,7 @@ export function kubernetesYaml(value: unknown): string {
       if (typeof node.value === 'string' && isMisread(node.value)) node.type = 'QUOTE_DOUBLE'
     },
   })
-  return withoutCommands(escapeUnprintable(document.toString({ lineWidth: 0 })))
-}
-
-/** Escapes what Kubernetes' parser does not take, in YAML that has it in double quotes only. */
-function escapeUnprintable(yaml: string): string {
-  return yaml.replaceAll(UNPRINTABLE, escaped)
+  return withoutCommands(document.toString({ lineWidth: 0 }).replaceAll(UNPRINTABLE, escaped))
 }
 
 function isMisread(text: string): boolean {

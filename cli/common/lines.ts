@@ -34,7 +34,6 @@ function push(lines: Line[], line: Line): void {
   if ('error' in line || line.text.trim() !== '') lines.push(line)
 }
 
-/** Buffers the current, unterminated line. */
 class OpenLine {
   readonly #maxBytes: number
   #bytes = new Uint8Array(1024)
@@ -52,7 +51,6 @@ class OpenLine {
     this.#bytes.set(part, start)
   }
 
-  /** Returns the buffered line and resets the buffer. */
   close(): Line {
     const length = this.#length
     this.#length = 0

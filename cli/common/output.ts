@@ -44,6 +44,6 @@ function oneLine(text: string): string {
   return text.replaceAll(/\s*\n\s*/g, ' ').trim()
 }
 
-export function formatOption(): Option {
-  return new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text')
+export function formatOption(formats: readonly string[] = FORMATS): Option {
+  return new Option('-o, --output <format>', 'output format').choices(formats).default('text')
 }

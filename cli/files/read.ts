@@ -48,8 +48,7 @@ export async function readTextIfThere(file: string): Promise<string | undefined>
   } catch (thrown) {
     const { code } = thrown as { code?: string }
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    const message = `cannot read ${file}: ${fileReason(thrown)}`
-    throw new AdmissionError('CONFIG_INVALID', message, { cause: thrown })
+    throw unreadable(file, 'CONFIG_INVALID', thrown)
   }
 }
 
@@ -59,8 +58,11 @@ export async function readBytesIfThere(file: string): Promise<Uint8Array | undef
     return await readFile(file)
   } catch (thrown) {
     if ((thrown as { code?: string }).code === 'ENOENT') return undefined
-    throw new AdmissionError('CONFIG_INVALID', `cannot read ${file}: ${fileReason(thrown)}`, {
-      cause: thrown,
-    })
+    throw unreadable(file, 'CONFIG_INVALID', thrown)
   }
+}
+
+/** `1 error`, `2 errors`. */
+export function countErrors({ length }: readonly unknown[]): string {
+  return length === 1 ? '1 error' : `${length} errors`
 }

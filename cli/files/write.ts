@@ -24,7 +24,6 @@ export interface NewContent {
   mode?: number
 }
 
-/** A temporary file and the destination it will be renamed to. */
 interface Scratch {
   from: string
   to: string
@@ -84,7 +83,6 @@ export async function missingFolders(folder: string): Promise<string[]> {
   return missing
 }
 
-/** Creates a folder and its parents if they are missing. */
 export async function makeFolder(folder: string, mode?: number): Promise<void> {
   // Node's recursive mkdir loops forever below a folder that accepts no children, such as /proc.
   for (const first of await missingFolders(folder)) await mkdir(first, { mode })

@@ -11,11 +11,9 @@ import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_YAML_ALIASES } from '#shared/limits/inputs.ts'
 import { findLookalikes, lookalikeErrors } from '#shared/yaml/lookalikes.ts'
 import { indentingTabs } from '#shared/yaml/tabs.ts'
-import { countErrors } from './errors.ts'
 import { fileReason } from './file-reason.ts'
-import { readText, type TextFile } from './read.ts'
+import { countErrors, readText, type TextFile } from './read.ts'
 
-/** A YAML syntax error and its offset. */
 interface YamlSyntaxError {
   offset: number
   message: string

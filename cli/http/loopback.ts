@@ -21,7 +21,6 @@ export async function closeServer(server: Server): Promise<void> {
   await closed
 }
 
-/** The whole body of a request. */
 export async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = []
   // An http request gives Buffers unless an encoding was set.

@@ -1,5 +1,8 @@
-import { createImageClient } from '#cli/pages/playground/engine/image-client.ts'
-import { isImageCall, loadImagePolicies } from '#cli/pages/playground/engine/image-policies.ts'
+import {
+  createImageClient,
+  isImageCall,
+  loadImagePolicies,
+} from '#cli/pages/playground/engine/image-policies.ts'
 import { resemblesImagePolicy } from '#shared/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/apiserver/input/options.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'

@@ -14,7 +14,6 @@ import {
 } from './push.ts'
 import { SharedTag } from './shared-tag.ts'
 
-/** An artifact that refers to an image. */
 export interface PushedReferrer {
   /** `null` omits the field, so that the config's media type identifies the artifact. */
   artifactType: string | null

@@ -13,7 +13,6 @@ const SETTLE_FACTOR = 4
 /** The longest wait of `settle`, milliseconds. */
 const MAX_SETTLE_MS = 10_000
 
-/** The manifest under a shared tag. */
 export interface TagShape {
   /** The member that lists what signers add. */
   list: 'manifests' | 'layers'

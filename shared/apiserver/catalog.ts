@@ -7,7 +7,6 @@ export interface TypeSchema {
   type: 'struct' | 'map' | 'list' | 'scalar' | 'any'
   /** What a scalar has to be. Absent where several types will do, as for a quantity. */
   scalar?: 'string' | 'numeric' | 'boolean'
-  /** The members of a struct. */
   fields?: ReadonlyMap<string, TypeSchema>
   /** The items of a list, the values of a map, or the unknown members that a struct preserves. */
   items?: TypeSchema
@@ -53,7 +52,6 @@ export interface ServedKind {
   withDefaults(object: JsonObject, options?: { staysVersioned: boolean }): JsonObject
 }
 
-/** A resource or subresource in one version. */
 export interface ServedResource {
   gvr: GroupVersionResource
   /** Empty for the resource itself. */

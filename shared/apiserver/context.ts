@@ -46,7 +46,6 @@ export interface ChainContext {
   namespace(name: string): JsonObject | undefined
   /** Adds a step to the trace. A stage that refuses reports why before it throws. */
   report(step: StepReport): void
-  /** Adds a `Warning` header. */
   warn(text: string): void
   /** Adds an audit annotation, unless the key is invalid or taken. */
   annotate(key: string, value: string): void

@@ -8,7 +8,6 @@ const NAME_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789'
 const MAX_PREFIX_CHARS = 58
 const SUFFIX_CHARS = 5
 
-/** The name that `generateName` becomes. */
 export function generatedName(prefix: string, source: Random): string {
   return prefix.slice(0, MAX_PREFIX_CHARS) + drawn(NAME_ALPHABET, SUFFIX_CHARS, source)
 }

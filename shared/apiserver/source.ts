@@ -17,7 +17,6 @@ export interface InputObject {
   locate?: ((path: string, offset?: number) => InputPlace) | undefined
 }
 
-/** Why an input cannot be used. */
 export interface InputError {
   message: string
   place?: InputPlace | undefined

@@ -37,7 +37,6 @@ export interface ObjectChange {
   after?: JsonValue
 }
 
-/** One evaluation of a CEL expression. */
 export interface ExpressionTrace {
   /** In its policy or webhook: `matchConditions[0]`, `variables.images`, `validations[1]`. */
   name: string

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
+import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { type Cluster, createCluster } from '#test/fakes/cluster.ts'
 import { publish } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'

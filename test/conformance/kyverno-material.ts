@@ -1,4 +1,4 @@
-import type { Signer } from '#cli/emulators/publish/signer.ts'
+import type { Signer } from '#cli/emulators/publish/evidence.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { type Minted, mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'

@@ -1,10 +1,14 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { certified, keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import {
+  certified,
+  keylessSigner,
+  localSigner,
+  type Signer,
+} from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import { mintSigner } from '#test/fakes/fulcio.ts'

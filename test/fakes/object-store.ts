@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
-import { answer, type RegistryReply } from '#cli/emulators/registry/answer.ts'
 import { InjectedFailures } from '#cli/emulators/registry/failures.ts'
+import { answer, type RegistryReply } from '#cli/emulators/registry/routes.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'

@@ -1,6 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { countErrors } from '#cli/files/errors.ts'
-import { readText } from '#cli/files/read.ts'
+import { countErrors, readText } from '#cli/files/read.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'

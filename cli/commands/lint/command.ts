@@ -1,15 +1,23 @@
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { formatOption } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { packageVersion } from '#cli/common/package.ts'
 import { escapeOutput, ioFor } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import type { TextFile } from '#cli/files/read.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
+import { isRecord, type JsonValue, stringifyJson } from '#shared/json.ts'
+import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
+import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
+import { Diagnostics, own } from '#shared/policy/document/shape.ts'
+import { withLineEnds } from '#shared/reports/chunks.ts'
+import { fileLocation, sarifMessage, writeSarif } from '#shared/reports/sarif.ts'
 import type { LintDiagnostic, LintResult } from './diagnostics.ts'
 import { lintPaths } from './paths.ts'
-import { toSarif } from './sarif.ts'
-import { withStatus } from './status.ts'
 
 const FORMATS = ['text', 'json', 'yaml', 'sarif'] as const
 
@@ -20,7 +28,6 @@ interface LintOptions {
   output: (typeof FORMATS)[number]
 }
 
-/** `countersign lint`: reports all errors and warnings in policies, exceptions and config. */
 export function lintCommand(cli: Cli): Command {
   return new Command('lint')
     .description(
@@ -29,9 +36,7 @@ export function lintCommand(cli: Cli): Command {
     .argument('[path...]', "files and folders (default: the config's policies)")
     .addOption(configOption('optional'))
     .option('--strict', 'treat warnings as errors')
-    .addOption(
-      new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
-    )
+    .addOption(formatOption(FORMATS))
     .addOption(outputFileOption())
     .addHelpText('after', HELP)
     .action(
@@ -96,6 +101,51 @@ function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResul
   const { files, policies } = summaryOf(result)
   const looked = `${counted(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
   return `${texts.join('')}${looked}: ${verdict}, ${counted(diagnostics.length - errors, 'warning')}\n`
+}
+
+function toSarif(diagnostics: readonly LintDiagnostic[]): string {
+  const tool = { name: 'countersign lint', version: packageVersion() }
+  const rules = [...new Set(diagnostics.map(({ code }) => code))].sort().map((id) => ({ id }))
+  const results = diagnostics.map(({ code, severity, file, line, column, path, message }) => ({
+    ruleId: code,
+    level: severity,
+    message: sarifMessage(path === '' ? message : `${path}: ${message}`),
+    locations: [fileLocation({ file, line, column })],
+  }))
+  return [...withLineEnds(writeSarif({ tool, rules, results }))].join('')
+}
+
+/**
+ * The image policies in these files as the API server would store them: with the CRD's defaults and
+ * the `status.autogen` that Kyverno writes. The rest of the status, such as whether webhooks are
+ * configured, depends on the cluster and is omitted.
+ */
+function withStatus(files: readonly TextFile[]): object[] {
+  return files.flatMap(({ text }) =>
+    readDocuments(text).documents.flatMap((document) =>
+      objectsOf(document, new Diagnostics()).flatMap(({ value }) => {
+        const isPolicy = String(own(value, 'apiVersion')).startsWith(`${POLICY_GROUP}/`)
+        const kind = own(value, 'kind')
+        if (!isPolicy || typeof kind !== 'string' || !isPolicyKind(kind)) return []
+        // The document is JSON. The round trip drops the int/double distinction, which YAML output
+        // does not need.
+        const policy = JSON.parse(stringifyJson(value as JsonValue)) as Record<string, unknown>
+        return [{ ...policy, ...specOf(policy), status: { autogen: autogenStatus(policy) } }]
+      }),
+    ),
+  )
+}
+
+function specOf(policy: Record<string, unknown>): object {
+  const { spec } = policy
+  return isRecord(spec) ? { spec: withDefaults(spec) } : {}
+}
+
+/** The only defaults that the schema itself has. */
+function withDefaults(spec: Record<string, unknown>): Record<string, unknown> {
+  const given = own(spec, 'validationConfigurations')
+  const defaults = { mutateDigest: true, verifyDigest: true, required: true }
+  return { ...spec, validationConfigurations: { ...defaults, ...(isRecord(given) ? given : {}) } }
 }
 
 const HELP = `

@@ -18,13 +18,11 @@ import {
 } from '#shared/policy/types.ts'
 import { kyvernoNotes } from './kyverno-notes.ts'
 
-/** An error or warning with its source location. */
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
   code: PolicyError['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
 }
 
-/** The files that were linted, and their diagnostics. */
 export interface LintResult {
   files: readonly TextFile[]
   /** The keys of the valid policies, which autogen variants share. */

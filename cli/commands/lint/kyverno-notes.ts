@@ -68,7 +68,6 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   },
 ]
 
-/** Warnings about fields that Kyverno does not enforce, and about its deprecated API version. */
 export function kyvernoNotes(files: readonly TextFile[]): PolicyError[] {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>

@@ -17,7 +17,6 @@ import type { SigningOptions } from './options.ts'
 /** Matches JSON escapes. The group captures an unpaired surrogate, as in a truncated text. */
 const ESCAPES = /\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)/gi
 
-/** What a signer says about an image. */
 export interface Claim {
   command: 'sign' | 'attest'
   predicateType: string

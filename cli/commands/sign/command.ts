@@ -14,7 +14,6 @@ interface AttestOptions extends SigningOptions {
   predicate: string
 }
 
-/** `countersign sign IMAGE…`: signs images as cosign does. */
 export function signCommand(cli: Cli): Command {
   const command = new PlainHttpCommand('sign')
     .description('Sign images with a key or keyless, in the formats of cosign.')
@@ -33,7 +32,6 @@ export function signCommand(cli: Cli): Command {
     )
 }
 
-/** `countersign attest IMAGE…`: signs an in-toto statement about images as cosign does. */
 export function attestCommand(cli: Cli): Command {
   const command = new PlainHttpCommand('attest')
     .description('Sign a statement about images, such as an SBOM, provenance or a scan.')

@@ -17,7 +17,6 @@ import type { SigningOptions } from './options.ts'
 /** Manifests below one index that `--recursive` signs: the official images have about twenty. */
 const MAX_RECURSIVE_MANIFESTS = 1000
 
-/** A manifest to sign. */
 export interface SigningSubject {
   /** The image that was named: this one, or the index above it. */
   reference: ImageReference

@@ -29,7 +29,6 @@ export interface IdentityOptions {
   oidcRedirectUrl?: string
 }
 
-/** The options that name a key. */
 export interface KeyOptions {
   key?: string
   passwordFile?: string
@@ -37,7 +36,6 @@ export interface KeyOptions {
   kmsEndpoint?: string[]
 }
 
-/** What `sign` and `attest` have in common. */
 export interface SigningOptions extends ServiceOptions, IdentityOptions, KeyOptions {
   layout: 'bundle' | 'tag'
   recursive?: true

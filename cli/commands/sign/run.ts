@@ -1,22 +1,28 @@
+import { dockerLogins, oncePerHost } from '#cli/common/credential-helpers.ts'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
+import { checkConfig } from '#cli/config/files.ts'
+import { readYaml } from '#cli/files/yaml.ts'
 import { OCI_EMPTY } from '#cli/signing/attach.ts'
 import { pushBlob } from '#cli/signing/push.ts'
+import { kmsFrom } from '#functions/adapters/ports.ts'
+import { ecrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import type { CredentialsPort } from '#shared/ports.ts'
+import type { RegistrySession } from '#shared/registry/types.ts'
+import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
 import type { Claim } from './claim.ts'
 import { Images, pinnedOf, type SigningSubject } from './images.ts'
-import { openKey } from './key.ts'
-import { signerLogins } from './logins.ts'
+import { openKey, type SigningKey } from './key.ts'
 import type { SigningOptions } from './options.ts'
-import { readPlainHttpHosts } from './plain-http.ts'
-import { isSignedAlready } from './repeated.ts'
 import { hintOf, SigningReport } from './report.ts'
 import { refuseSecretArguments } from './secrets.ts'
 import { createSigning, type PushedSignature, type SigningPlan } from './signing.ts'
-import { agreesToPublish } from './sigstore/consent.ts'
 import { tokenSourceOf } from './sigstore/identity.ts'
-import { instanceOf, isWitnessed } from './sigstore/instance.ts'
+import { agreesToPublish, instanceOf, isWitnessed } from './sigstore/instance.ts'
 import { ephemeralKey } from './sigstore/signer.ts'
 
 export { attestationClaim, signatureClaim } from './claim.ts'
@@ -119,4 +125,68 @@ async function signEach(
   for (const [subject, { tag }] of pushed) {
     await tag?.settle().catch((thrown: unknown) => fail(subject, thrown))
   }
+}
+
+/** Uses Docker's credentials, and for ECR falls back to the available AWS credentials. */
+async function signerLogins(io: Io, note: (text: string) => void): Promise<CredentialsPort> {
+  const docker = await dockerLogins(io, note)
+  const amazon = oncePerHost(async (host) => {
+    const api = ecrApi(host)
+    if (api === undefined) return undefined
+    const { amazonLogin } = await import('#functions/adapters/registry-credentials/amazon.ts')
+    return (await amazonLogin(api, { env: io.env }, io.signal)).credential
+  })
+  return async (host, repository, signal) =>
+    (await docker(host, repository, signal)) ?? amazon(host)
+}
+
+/**
+ * The registries that the config lists as having no TLS. Signing needs nothing else from a config,
+ * so an invalid one that the user did not name is skipped with a note, and TLS stays on.
+ * Throws `CommandError` for one that was named.
+ */
+async function readPlainHttpHosts(
+  { config, isNearestConfig }: SigningOptions,
+  note: (text: string) => void,
+): Promise<readonly string[]> {
+  if (config === undefined) return []
+  try {
+    return checkConfig(await readYaml(config)).registries.plainHttp
+  } catch (thrown) {
+    if (!isNearestConfig || !(thrown instanceof AdmissionError)) throw thrown
+    note(`${config} is not valid, so its registries.plainHttp is ignored: run countersign lint`)
+    return []
+  }
+}
+
+/** A key-based signature that is about to be made, without a log entry or timestamp. */
+interface Intended {
+  key: SigningKey
+  annotations: Record<string, string>
+  layout: SigningOptions['layout']
+}
+
+/**
+ * True if the image already has an equivalent signature in this layout. The real verifier decides,
+ * so a forged signature is not accepted. An inconclusive result is false.
+ */
+async function isSignedAlready(
+  { reference, store, descriptor }: SigningSubject,
+  { key, annotations, layout }: Intended,
+  registry: RegistrySession,
+): Promise<boolean> {
+  const attestor = await createCosignKeyAttestor({
+    name: 'signer',
+    data: key.pem,
+    hashAlgorithm: key.hash,
+    annotations,
+  })
+  // The public key is at hand, so KMS is never called.
+  const kms = createKmsKeys({ port: kmsFrom({ env: {} }), now: Date.now })
+  const { candidates } = await createVerifier({ now: Date.now, kms, thorough: true }).verifyImage(
+    { reference, repository: store, descriptor },
+    attestor,
+    { cluster: 'command-line', registry, signal: registry.context.signal },
+  )
+  return candidates.some(({ source, verified }) => verified && source === layout)
 }

@@ -29,7 +29,6 @@ export interface SigningPlan {
   layout: SigningOptions['layout']
 }
 
-/** A signature in the registry. */
 export interface PushedSignature extends Attached {
   /** The identity that a keyless policy must match. */
   identity?: { subject: string; issuer: string }

@@ -1,20 +1,20 @@
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
-import { listErrors } from '#cli/common/output.ts'
+import { formatOption, listErrors } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { ioFor } from '#cli/common/terminal.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { clusterOf } from './cluster.ts'
 import { findTests, TEST_FILE, type TestDocument } from './document.ts'
 import type { Inputs } from './inputs.ts'
 import { layoutFetch } from './layouts.ts'
 import { kmsSettingsOf, liveFor, NO_FETCH } from './live.ts'
 import { recordingFetch } from './record.ts'
 import { testText, toJunit, totalsOf } from './report.ts'
+import { clusterOf } from './requests.ts'
 import { runTest, type TestRun } from './run.ts'
 
 const FORMATS = ['text', 'json', 'junit'] as const
@@ -32,7 +32,6 @@ interface TestOptions {
   outputFile?: string
 }
 
-/** `countersign test`: runs Kyverno CLI tests against image policies. */
 export function testCommand(cli: Cli): Command {
   return new Command('test')
     .description('Run Kyverno policy tests (kyverno-test.yaml) of image policies.')
@@ -48,9 +47,7 @@ export function testCommand(cli: Cli): Command {
     .option('--pin', 'pin images first, as the mutating webhook does in a cluster')
     .option('--strict', 'fail an expected pass or skip if the policy does not match the resource')
     .option('--plain-http <host...>', 'registries to reach without TLS')
-    .addOption(
-      new Option('-o, --output <format>', 'output format').choices(FORMATS).default('text'),
-    )
+    .addOption(formatOption(FORMATS))
     .addOption(outputFileOption())
     .addHelpText('after', HELP)
     .action(

@@ -3,8 +3,7 @@ import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
-import { countErrors } from '#cli/files/errors.ts'
-import { readText } from '#cli/files/read.ts'
+import { countErrors, readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { filesBelow } from '#cli/files/walk.ts'
 import type { AdmissionError, Diagnostic } from '#shared/errors.ts'
@@ -138,7 +137,6 @@ const sideFields = {
 }
 const sideShape = object(sideFields)
 
-/** A validated test file, merged with its countersign-test.yaml. */
 export interface TestDocument extends ObjectOf<typeof testFields> {
   file: string
   title: string
@@ -202,7 +200,6 @@ function timeOf(written: string, file: string): number {
   throw new CommandError(`${file}: 1 error`, { errors })
 }
 
-/** Reads a single-document file and validates it against a shape. */
 export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
   const { text: content } = await readText(file, 'CONFIG_INVALID')
   const { documents, errors: syntax } = readDocuments(content)

@@ -1,9 +1,8 @@
 import type { JsonObject } from '#shared/json.ts'
 import { type ExpectedResult, type ExpectedStatus, OTHER_FLAGS } from './document.ts'
-import type { Verdicts } from './engine.ts'
 import { metadataOf, pluralOf, textAt } from './requests.ts'
+import type { Verdicts } from './run.ts'
 
-/** The expected and the actual result of one policy on one resource. */
 export interface Row {
   policy: string
   /** `kind/name`, or `kind/namespace/name`. */
@@ -16,7 +15,6 @@ export interface Row {
   message: string
 }
 
-/** A resource with the results of the policies on it. */
 export interface JudgedResource {
   object: JsonObject
   /** The file name, for a JSON payload. */

@@ -5,13 +5,13 @@ import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { OCI_INDEX } from '#shared/registry/manifest.ts'
 
 /** Docker Hub's API host, and its name in image references. */
 const HUB_API = 'registry-1.docker.io'
 const HUB = 'docker.io'
 
 export const REF_NAME = 'org.opencontainers.image.ref.name'
-const INDEX = 'application/vnd.oci.image.index.v1+json'
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers)\/([^/]+)$/
 
 /** Maps the `kind` annotations that `cosign save` writes to cosign's tag suffixes. */
@@ -66,7 +66,6 @@ export function layoutRoot(folder: string, host: string, repository: string): st
   throw new CommandError(`${repository} is not a valid repository name`)
 }
 
-/** Serves registry requests from one OCI image layout. */
 class Layout {
   readonly #root: string
   readonly #tags: ReadonlyMap<string, LayoutEntry>
@@ -100,8 +99,8 @@ class Layout {
 
   async #referrers(digest: string): Promise<Response> {
     const found = await Promise.all(this.#entries.map((entry) => this.#asReferrer(entry, digest)))
-    const body = { schemaVersion: 2, mediaType: INDEX, manifests: found.flat() }
-    return new Response(JSON.stringify(body), { headers: { 'content-type': INDEX } })
+    const body = { schemaVersion: 2, mediaType: OCI_INDEX, manifests: found.flat() }
+    return new Response(JSON.stringify(body), { headers: { 'content-type': OCI_INDEX } })
   }
 
   async #asReferrer(

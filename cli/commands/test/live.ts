@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises'
 import { readDockerLogins } from '#cli/common/docker-config.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -15,12 +16,12 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
+import { type AddressOptions, createAddressPolicy } from '#shared/registry/address.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
-import { keptToLayouts, recordedHosts } from './replay.ts'
+import { layoutOf } from './layouts.ts'
 
-/** How tests reach registries and key services. */
 export interface TestClientOptions {
   fetch: FetchPort
   env: Readonly<Record<string, string | undefined>>
@@ -146,3 +147,36 @@ const refuse = async (): Promise<never> => {
   throw new AdmissionError('KMS_UNAVAILABLE', 'offline: cannot contact a key service')
 }
 const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }
+
+/** The registries that a folder of OCI layouts stands in for, as `host` or `host:port`. */
+async function recordedHosts(folder: string): Promise<string[]> {
+  const names = await readdir(folder).catch(() => [])
+  return names.map((name) => name.replace(/^(\[[^_]*)_|_(?=\d+$)/, '$1:')).filter(isHost)
+}
+
+function isHost(name: string): boolean {
+  try {
+    createAddressPolicy({ allowedHosts: [name] })
+    return true
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Recorded hosts are allowed only so that their layouts can be read. Requests without a layout are
+ * checked against the hosts that the user allowed.
+ */
+function keptToLayouts(
+  fetch: FetchPort,
+  { folder, hosts }: { folder: string; hosts: readonly string[] },
+  named: AddressOptions,
+): FetchPort {
+  const addresses = createAddressPolicy(named)
+  const recorded = new Set(hosts.map((host) => new URL(`https://${host}`).host))
+  return async (address, init) => {
+    const url = new URL(address)
+    if (recorded.has(url.host) && layoutOf(folder, url) === undefined) addresses.check(url)
+    return fetch(address, init)
+  }
+}

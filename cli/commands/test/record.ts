@@ -4,13 +4,12 @@ import path from 'node:path'
 import type { FetchPort } from '#shared/ports.ts'
 import { readStart } from '#shared/registry/body.ts'
 import { redirectOf } from '#shared/registry/fetch.ts'
+import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import { type LayoutEntry, layoutRoot, parsed, REF_NAME } from './layouts.ts'
 
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/
 const DIGEST = /^sha256:[0-9a-f]{64}$/
-const INDEX = 'application/vnd.oci.image.index.v1+json'
 
-/** Where a response body is to be stored. */
 interface Destination {
   root: string
   /** For a manifest, the tag or digest that was requested. */
@@ -67,7 +66,7 @@ async function store(
   const tag = DIGEST.test(reference) ? undefined : reference
   const entry: LayoutEntry = {
     // The storage service behind a redirect may not know the type.
-    mediaType: parsed(bytes)?.mediaType ?? (type.split(';')[0]?.trim() || INDEX),
+    mediaType: parsed(bytes)?.mediaType ?? (type.split(';')[0]?.trim() || OCI_INDEX),
     digest,
     size: bytes.length,
     ...(tag !== undefined && { annotations: { [REF_NAME]: tag } }),
@@ -89,6 +88,6 @@ async function addToIndex(root: string, entry: LayoutEntry): Promise<void> {
   await writeFile(path.join(root, 'oci-layout'), JSON.stringify({ imageLayoutVersion: '1.0.0' }))
   await writeFile(
     file,
-    `${JSON.stringify({ schemaVersion: 2, mediaType: INDEX, manifests }, null, 2)}\n`,
+    `${JSON.stringify({ schemaVersion: 2, mediaType: OCI_INDEX, manifests }, null, 2)}\n`,
   )
 }

@@ -1,4 +1,4 @@
-import { countErrors } from '#cli/files/errors.ts'
+import { countErrors } from '#cli/files/read.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 
 /** Collects the errors of all setup steps, so that they are reported together. */

@@ -3,7 +3,6 @@ import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { HookReply } from '#shared/apiserver/webhook-client.ts'
-import type { MeterReading } from './meter.ts'
 
 /** Where in the chain a call was made; `reinvoke` is the second and last round of a mutating webhook. */
 export type ChainStage = 'mutate' | 'reinvoke' | 'validate'
@@ -43,4 +42,18 @@ export function callsOf(
     const response = acceptedResponse(reply.body, request.uid, sent.phase)
     return [{ ...made, response, patch: response.patch }]
   })
+}
+
+/** Counters by name, such as the requests that a registry has received. */
+export type MeterReading = Readonly<Record<string, number>>
+
+/** The result of `work`, and by how much each counter grew in the meantime. */
+export async function metered<T>(
+  meter: (() => MeterReading) | undefined,
+  work: () => Promise<T>,
+): Promise<[T, MeterReading]> {
+  const before = meter?.() ?? {}
+  const result = await work()
+  const after = Object.entries(meter?.() ?? {})
+  return [result, Object.fromEntries(after.map(([name, n]) => [name, n - (before[name] ?? 0)]))]
 }

@@ -18,7 +18,7 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
-import { type MeterReading, metered } from './meter.ts'
+import { type MeterReading, metered } from './calls.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
 export interface ImagePolicyWebhookOptions {

@@ -1,21 +1,20 @@
 import { type Submission, toChainRequest } from '#cli/http/submission.ts'
 import { createHttpsClient } from '#cli/http/webhook-client.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import type { AdmissionPlugin } from '#shared/apiserver/context.ts'
+import { fieldAt } from '#shared/apiserver/fields.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
-import type { HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
-import type { JsonObject } from '#shared/json.ts'
-import { callsOf, type WebhookCall } from './calls.ts'
-import { type CalledWebhook, catchAll } from './configuration.ts'
+import type { HookCall, HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
+import { isJsonEqual, isJsonObject, type JsonObject } from '#shared/json.ts'
+import { callsOf, type MeterReading, metered, type WebhookCall } from './calls.ts'
 import {
   createImagePolicyWebhook,
   type ImagePolicyWebhookCall,
   type ImagePolicyWebhookOptions,
 } from './image-review.ts'
-import { type MeterReading, metered } from './meter.ts'
-import { type OtherWebhook, replyOf } from './other-webhook.ts'
 
-/** The final outcome of one submission. */
 export interface Admission {
   allowed: boolean
   /** HTTP status of a refusal; 0 when allowed. */
@@ -114,4 +113,45 @@ function verdictOf({ verdict, status, object, warnings, auditAnnotations }: Chai
   const allowed = verdict === 'admitted'
   const code = allowed ? 0 : status.code
   return { allowed, code, message: status.message, object, warnings, auditAnnotations }
+}
+
+/** A third-party mutating webhook. Returns the changed object and leaves its argument alone. */
+export type OtherWebhook = (object: JsonObject) => JsonObject
+
+/** Allows, with a patch that replaces each of `metadata`, `spec` and the like that has changed. */
+export function replyOf(change: OtherWebhook, call: HookCall): HookReply {
+  const before = fieldAt(call.review, 'request', 'object')
+  if (!isJsonObject(before)) return scriptedReply({}, call)
+  const after = change(before)
+  const patch = Object.keys({ ...before, ...after })
+    .filter((key) => !isJsonEqual(before[key] ?? null, after[key] ?? null))
+    .map((key) => ({ op: 'add', path: `/${key}`, value: after[key] ?? null }))
+  return scriptedReply({ patch }, call)
+}
+
+export interface CalledWebhook {
+  /** `webhooks[].name`, such as `validate.countersign.dev`. */
+  name: string
+  /** `clientConfig.url`. */
+  url: string
+  timeoutSeconds?: number
+  failurePolicy?: 'Fail' | 'Ignore'
+  /** Mutating webhooks only. */
+  reinvocationPolicy?: 'Never' | 'IfNeeded'
+}
+
+/** A configuration whose webhooks are called for every request. `ca` is PEM. */
+export function catchAll(phase: Phase, webhooks: readonly CalledWebhook[], ca = ''): JsonObject {
+  return {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: phase === 'mutate' ? 'MutatingWebhookConfiguration' : 'ValidatingWebhookConfiguration',
+    metadata: { name: 'local' },
+    webhooks: webhooks.map(({ url, ...settings }) => ({
+      ...settings,
+      clientConfig: { url, caBundle: btoa(ca) },
+      rules: [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }],
+      sideEffects: 'None',
+      admissionReviewVersions: ['v1'],
+    })),
+  }
 }

@@ -1,7 +1,13 @@
 import { createHash, sign, timingSafeEqual, verify } from 'node:crypto'
 import { type DigestScheme, signDigest, verifyDigest } from '#cli/crypto/digest.ts'
-import { KmsError } from './error.ts'
-import { type KeyStore, type LocalKey, macOf, privateKeyOf, publicKeyOf } from './store.ts'
+import {
+  type KeyStore,
+  KmsError,
+  type LocalKey,
+  macOf,
+  privateKeyOf,
+  publicKeyOf,
+} from './store.ts'
 
 /** The body of a request after `JSON.parse`: an object, its members unchecked. */
 export type KmsRequestBody = Readonly<Record<string, unknown>>
@@ -10,7 +16,6 @@ export type Output = Readonly<Record<string, unknown>>
 /** Message bytes one call may carry. */
 const MAX_MESSAGE_BYTES = 4096
 
-/** Every operation of the local KMS by its name on the wire. */
 export const OPERATIONS: Readonly<
   Record<string, (store: KeyStore, input: KmsRequestBody) => Output | Promise<Output>>
 > = {

@@ -1,9 +1,8 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { isRecord } from '#shared/json.ts'
-import { KmsError } from './error.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
-import { type KeyRequest, KeyStore, type LocalKey } from './store.ts'
+import { type KeyRequest, KeyStore, KmsError, type LocalKey } from './store.ts'
 
 /** An injected failure, for one operation or for all. */
 export type InjectedKmsFailure = { operation?: string } & (
@@ -36,7 +35,6 @@ export interface KmsEmulator {
   close(): Promise<void>
 }
 
-/** Starts a local KMS on the loopback interface. */
 export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmulator> {
   const { region = 'eu-central-1', account = '111122223333', port = 0 } = options
   const store = new KeyStore(region, account)
@@ -120,7 +118,6 @@ function parseInput(body: string): KmsRequestBody {
   if (!isRecord(input)) {
     throw new KmsError('SerializationException', 'the body is not a JSON object')
   }
-  // Checked just above; the members are checked where they are used.
   return input as KmsRequestBody
 }
 

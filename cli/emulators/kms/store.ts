@@ -7,7 +7,26 @@ import {
   randomUUID,
 } from 'node:crypto'
 import { promisify } from 'node:util'
-import { KmsError } from './error.ts'
+
+/** HTTP status of the errors that are not 400, as the service model gives them. */
+const STATUS: Readonly<Record<string, number>> = {
+  KMSInternalException: 500,
+  DependencyTimeoutException: 503,
+  KeyUnavailableException: 503,
+}
+
+/** An error the way KMS answers it: an HTTP status, `__type` and a message. */
+export class KmsError extends Error {
+  /** The exception's name on the wire. */
+  readonly type: string
+  readonly status: number
+
+  constructor(type: string, message: string, status: number = STATUS[type] ?? 400) {
+    super(message)
+    this.type = type
+    this.status = status
+  }
+}
 
 /** One key spec of KMS: how its material is made and what it can do. */
 interface Spec {
@@ -77,7 +96,6 @@ export interface LocalKey {
   usage: string
   description: string
   multiRegion: boolean
-  /** Whether other accounts may use it. */
   shared: boolean
   /** Signing or MAC algorithms; a test may shorten the list. */
   algorithms: readonly string[]
@@ -97,13 +115,11 @@ interface Alias {
 const FOREIGN =
   'not authorized to perform this on this resource because the resource does not exist in this Region, no resource-based policies allow access, or a resource-based policy explicitly denies access'
 
-/** The keys and aliases of one account and region. */
 export class KeyStore {
   readonly region: string
   readonly account: string
   readonly #keys = new Map<string, LocalKey>()
   readonly #aliases = new Map<string, Alias>()
-  /** Other accounts in this region. */
   readonly #others = new Map<string, KeyStore>()
 
   constructor(region: string, account: string) {
@@ -155,7 +171,6 @@ export class KeyStore {
     return key
   }
 
-  /** The keys of another account in this region. */
   other(account: string): KeyStore {
     const store = this.#others.get(account) ?? new KeyStore(this.region, account)
     this.#others.set(account, store)
@@ -279,7 +294,6 @@ export function privateKeyOf({ material, arn }: LocalKey): KeyObject {
   throw new KmsError('UnsupportedOperationException', `${arn} has no private key.`)
 }
 
-/** HMAC-SHA-256 under a MAC key. */
 export function macOf({ material, arn }: LocalKey, message: Uint8Array): Buffer {
   if (material.kind === 'mac') return createHmac('sha256', material.secret).update(message).digest()
   throw new KmsError('UnsupportedOperationException', `${arn} is not a MAC key.`)

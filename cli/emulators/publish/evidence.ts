@@ -1,11 +1,27 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { toPem } from '#cli/crypto/pem.ts'
 import { evidenceAnnotations, type PromisedEntry } from '#cli/signing/formats.ts'
+import type { KeySigner } from '#cli/signing/keys.ts'
+import { localSigner } from '#cli/signing/keys.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import type { LocalSigstore, SigstoreBundleOptions } from '../sigstore/authority.ts'
 import type { LeafOptions } from '../sigstore/certificate.ts'
-import type { Document } from '../sigstore/log.ts'
-import { type EvidenceSource, localSigner, type Signer } from './signer.ts'
+import type { Document, LogSubmission } from '../sigstore/log.ts'
+
+export { type KmsSigningKey, kmsSigner, localSigner } from '#cli/signing/keys.ts'
+
+export interface Signer extends KeySigner {
+  readonly evidence?: EvidenceSource
+}
+
+/** Supplies a signature's verification material: certificates, log entry and timestamp. */
+interface EvidenceSource {
+  /** The DER certificate chain, leaf first. */
+  certificates?: readonly Uint8Array[]
+  entry?: (about: LogSubmission, content: 'message' | 'dsse') => Document
+  /** An RFC 3161 response over the bytes. */
+  timestamp?: (bytes: Uint8Array) => Uint8Array
+}
 
 /** Which transparency log and timestamp a signature gets; `entry` can corrupt the log entry. */
 export interface WitnessOptions {
@@ -46,7 +62,6 @@ export function keylessSigner(
   return witnessed(certified(signer, [leaf]), sigstore, options)
 }
 
-/** A signature with the inputs for its log entry and timestamp. */
 export interface EvidenceInput {
   signature: Uint8Array
   message: Uint8Array

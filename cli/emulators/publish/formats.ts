@@ -13,13 +13,12 @@ import type { Descriptor } from '#shared/registry/types.ts'
 import { IN_TOTO, preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import { BUNDLE_V03 } from '#shared/signature/layouts/bundle.ts'
 import { OCI11_SIGNATURE } from '#shared/signature/layouts/cosign.ts'
+import type { Signer } from './evidence.ts'
 import { layerAnnotations, verificationMaterial } from './evidence.ts'
 import type { PushedLayer, PushedReferrer } from './push.ts'
-import type { Signer } from './signer.ts'
 
 export { bundleReferrer, signStatement, simpleSigningPayload, toBytes }
 
-/** The image to sign. */
 export interface SignedImage {
   descriptor: Descriptor
   /** The payload's `docker-reference`, such as `registry.example.com/shop/api`. Not verified. */
@@ -56,7 +55,6 @@ export async function attestationLayer(
   return envelopeLayer(bytes, attested.predicateType, evidence)
 }
 
-/** The in-toto statement of an attestation about the image. */
 export function attestationOf(
   { descriptor }: SignedImage,
   { predicateType, predicate, statement = {} }: Omit<Attested, 'layout'>,
@@ -73,7 +71,6 @@ export async function tagLayer(image: SignedImage, signer: Signer): Promise<Push
   return signatureLayer(bytes, signature, evidence)
 }
 
-/** A Sigstore bundle with a signed statement about the image. */
 export async function dsseBundle(
   { descriptor, annotations }: SignedImage,
   signer: Signer,
@@ -83,7 +80,6 @@ export async function dsseBundle(
   return envelopeBundle(statement, signer, IN_TOTO, version)
 }
 
-/** A Sigstore bundle with this payload in a DSSE envelope. */
 export async function envelopeBundle(
   payload: Uint8Array,
   signer: Signer,
@@ -110,7 +106,6 @@ async function envelopeOf(payload: Uint8Array, signer: Signer, payloadType = IN_
   return { envelope, message, signature }
 }
 
-/** A Sigstore bundle with a signature over the image's manifest. */
 export async function messageBundle(
   image: SignedImage,
   signer: Signer,

@@ -5,7 +5,6 @@ import { describe, OCI_MANIFEST, type PushTarget, pushBlob, pushManifest } from 
 
 const OCI_LAYER = 'application/vnd.oci.image.layer.v1.tar+gzip'
 
-/** What goes into a small image. */
 export interface ImageContents {
   /** The one file of its one layer, as `/hello`. Different text gives a different digest. */
   text: string

@@ -1,6 +1,7 @@
 import { layersManifest } from '#cli/signing/attach.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { attestationTag, signatureTag } from '#shared/signature/layouts/cosign.ts'
+import type { Signer } from './evidence.ts'
 import {
   type Attested,
   attestationLayer,
@@ -22,7 +23,6 @@ import {
   pushManifest,
   pushReferrer,
 } from './push.ts'
-import type { Signer } from './signer.ts'
 
 /**
  * Where a signature goes: the `.sig` tag, a Sigstore bundle with a DSSE statement or a message
@@ -89,7 +89,6 @@ export async function attest(
   return pushReferrer(target, image.descriptor, referrer)
 }
 
-/** Pushes a `.sig` manifest with these layers. */
 export async function pushSignatureTag(
   target: PushTarget,
   digest: string,
@@ -99,7 +98,6 @@ export async function pushSignatureTag(
   return pushUnderTag(target, signatureTag(digest, tagPrefix), layers)
 }
 
-/** Pushes an `.att` manifest with these layers. */
 export async function pushAttestationTag(
   target: PushTarget,
   digest: string,

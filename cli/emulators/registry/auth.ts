@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 
-/** The authentication that a local registry requires. */
 export type RegistryAuth =
   | { kind: 'basic'; username: string; password: string }
   | {
@@ -40,7 +39,6 @@ export class RegistryGate {
     this.#ownRealm = ownRealm
   }
 
-  /** Invalidates all tokens issued so far. */
   revokeTokens(): void {
     this.#tokens.clear()
   }

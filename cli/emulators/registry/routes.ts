@@ -1,10 +1,10 @@
-import type { IncomingHttpHeaders } from 'node:http'
-import type { RegistryReply } from './answer.ts'
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http'
+import { pour } from '#cli/http/loopback.ts'
+import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import type { RegistryGate } from './auth.ts'
 import type { InjectedFailure } from './failures.ts'
 import { StoredRepository, subjectOf } from './store.ts'
 
-/** A request with its body buffered. */
 export interface RegistryCall {
   method: string
   pathname: string
@@ -13,7 +13,6 @@ export interface RegistryCall {
   body: Buffer
 }
 
-/** The registry state and options that the routes use. */
 export interface RegistrySettings {
   gate: RegistryGate
   repositories: Map<string, StoredRepository>
@@ -21,7 +20,6 @@ export interface RegistrySettings {
   referrersPageSize: number
 }
 
-const INDEX = 'application/vnd.oci.image.index.v1+json'
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers|tags)\/(.+)$/
 
 /** The answer of the distribution API (OCI distribution spec 1.1) or of the token service. */
@@ -125,9 +123,9 @@ function referrersRoute(
   const from = Number(call.params.get('from') ?? 0)
   const to = from + settings.referrersPageSize
   const all = repository.referrers(digest)
-  const headers: Record<string, string> = { 'content-type': INDEX }
+  const headers: Record<string, string> = { 'content-type': OCI_INDEX }
   if (to < all.length) headers.link = `<${call.pathname}?from=${to}>; rel="next"`
-  const index = { schemaVersion: 2, mediaType: INDEX, manifests: all.slice(from, to) }
+  const index = { schemaVersion: 2, mediaType: OCI_INDEX, manifests: all.slice(from, to) }
   return { status: 200, headers, body: Buffer.from(JSON.stringify(index)) }
 }
 
@@ -146,4 +144,85 @@ function failure(status: number, code: string, headers?: Record<string, string>)
     { errors: [{ code, message: code.toLowerCase().replaceAll('_', ' ') }] },
     headers,
   )
+}
+
+/** A complete response before it is sent. */
+export interface RegistryReply {
+  status: number
+  headers: Record<string, string>
+  body: Buffer
+}
+
+/** Sends the reply, applying the injected failure if there is one. */
+export function answer(
+  response: ServerResponse,
+  method: string,
+  target: string,
+  reply: () => RegistryReply,
+  error: InjectedFailure | undefined,
+): void {
+  switch (error?.kind) {
+    case 'down':
+      response.destroy()
+      return
+    case 'stall':
+      return
+    case 'endless':
+      response.writeHead(200, { 'content-type': 'application/octet-stream' })
+      pour(response)
+      return
+    case 'content-length':
+      response.writeHead(200, { 'content-length': String(error.bytes) })
+      response.write('{')
+      return
+    case 'redirect':
+      response.writeHead(302, { location: error.to }).end()
+      return
+    case 'redirect-loop':
+      response.writeHead(302, { location: target }).end()
+      return
+    case 'status':
+      response.writeHead(error.status, error.headers ?? {}).end(error.body ?? '')
+      return
+    case 'slow':
+      drip(response, reply(), error.everyMs)
+      return
+    case 'media-type':
+      finish(response, method, withType(reply(), error.mediaType))
+      return
+    case 'wrong-bytes':
+      finish(response, method, withOtherBytes(reply()))
+      return
+    default:
+      finish(response, method, reply())
+  }
+}
+
+function finish(response: ServerResponse, method: string, reply: RegistryReply): void {
+  const length = { 'content-length': String(reply.body.length) }
+  response.writeHead(reply.status, { ...length, ...reply.headers })
+  response.end(method === 'HEAD' ? undefined : reply.body)
+}
+
+function withType(reply: RegistryReply, mediaType: string): RegistryReply {
+  return { ...reply, headers: { ...reply.headers, 'content-type': mediaType } }
+}
+
+/** Changes one byte, so that the length and JSON syntax stay valid but the digest does not. */
+function withOtherBytes(reply: RegistryReply): RegistryReply {
+  const body = Buffer.from(reply.body)
+  const at = body.lastIndexOf('"size":')
+  if (at < 0) body[0] = (body[0] ?? 0) ^ 1
+  else body[at + 7] = body[at + 7] === 0x31 ? 0x32 : 0x31
+  return { ...reply, body }
+}
+
+function drip(response: ServerResponse, reply: RegistryReply, everyMs: number): void {
+  response.writeHead(reply.status, reply.headers)
+  let at = 0
+  const timer = setInterval(() => {
+    if (at === reply.body.length) response.end()
+    else response.write(reply.body.subarray(at, ++at))
+  }, everyMs)
+  response.once('close', () => clearInterval(timer))
 }

@@ -7,13 +7,11 @@ import {
 } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { answer, type RegistryReply } from './answer.ts'
 import { type RegistryAuth, RegistryGate } from './auth.ts'
 import { InjectedFailures } from './failures.ts'
-import { route } from './routes.ts'
+import { answer, type RegistryReply, route } from './routes.ts'
 import type { StoredRepository } from './store.ts'
 
-/** One request as the registry received it. */
 export interface RecordedRequest {
   method: string
   /** Path with query. */
@@ -32,7 +30,6 @@ export interface LocalRegistry {
   /** All requests in order of arrival, including failed ones. Clear it to restart counting. */
   readonly requests: RecordedRequest[]
   readonly repositories: Map<string, StoredRepository>
-  /** Invalidates all tokens issued so far. */
   revokeTokens(): void
   close(): Promise<void>
 }
@@ -49,7 +46,6 @@ export interface LocalRegistryOptions {
   port?: number
 }
 
-/** Starts a local registry. Rejects if its port is taken. */
 export async function startRegistry(options: LocalRegistryOptions = {}): Promise<LocalRegistry> {
   const errors = new InjectedFailures()
   const requests: RecordedRequest[] = []

@@ -1,7 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto'
 import type { Descriptor } from '#shared/registry/types.ts'
 
-/** A manifest as it was pushed. */
 export interface StoredManifest {
   mediaType: string
   bytes: Buffer
@@ -15,7 +14,6 @@ export class StoredRepository {
   readonly blobs = new Map<string, Buffer>()
   readonly #uploads = new Map<string, Buffer>()
 
-  /** The manifest under a tag or digest. */
   manifest(reference: string): StoredManifest | undefined {
     return this.manifests.get(this.tags.get(reference) ?? reference)
   }
@@ -69,7 +67,6 @@ export class StoredRepository {
   }
 }
 
-/** The digest a manifest names as its subject, or undefined. */
 export function subjectOf(manifest: StoredManifest): string | undefined {
   return jsonOf(manifest)?.subject?.digest
 }

@@ -1,21 +1,22 @@
+import * as der from '#cli/crypto/der.ts'
 import { toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
+import { ECDSA_SHA256 } from '../x509.ts'
 import {
   authorityCertificate,
   type LeafOptions,
   leafCertificate,
+  nameOf,
+  SHA256,
   stampCertificate,
   usageOf,
 } from './certificate.ts'
 import { digestOf, newPair, type Pair, pairOf, signWith, spkiOf } from './keys.ts'
 import { type Document, type EntryOptions, type LogSubmission, logEntry } from './log.ts'
-import { type Stamped, timestampResponse } from './timestamp.ts'
 
-/** The default OIDC issuer and subject of signing certificates. */
 export const ISSUER = 'https://issuer.example.com'
 export const SUBJECT = 'https://ci.example.com/shop/api/release.yml@refs/heads/main'
 
-/** The default artifact to sign. */
 export const ARTIFACT = utf8('an artifact')
 
 const HOUR = 3600
@@ -23,12 +24,10 @@ const CA_NAME = 'Example CA'
 const TSA_NAME = 'Example TSA CA'
 const TSA_SERIAL = 7
 
-/** Overrides for a generated Sigstore bundle. */
 export interface SigstoreBundleOptions extends EntryOptions {
   leaf?: LeafOptions
   /** Signs with a plain key instead of a certificate. */
   plainKey?: boolean
-  /** Key of the signer. */
   signer?: Pair
   hash?: 'sha256' | 'sha384' | 'sha512'
   artifact?: Uint8Array
@@ -68,7 +67,6 @@ export class LocalSigstore {
     this.tsaRoot = authorityCertificate({ ...life, subject: TSA_NAME, key: this.tsaCa })
   }
 
-  /** The certificate of the timestamp authority. */
   tsaCertificate(usage: Uint8Array = usageOf('timeStamping'), critical = true): Uint8Array {
     const fields = {
       serial: TSA_SERIAL,
@@ -81,7 +79,6 @@ export class LocalSigstore {
     return stampCertificate(fields, this.tsaCa, usage, critical)
   }
 
-  /** The trusted root as a document. */
   trustedRoot(): Document {
     const validFor = () => ({ start: iso(this.signedAt - 500 * HOUR) })
     const log = (key: Pair, baseUrl: string) => ({
@@ -207,3 +204,51 @@ function detailsOf({ publicKey }: Pair): string {
 }
 
 const iso = (seconds: number) => new Date(seconds * 1000).toISOString()
+
+/** A timestamp authority's key, with the issuer and serial number of its certificate. */
+interface StampSigner {
+  key: Pair
+  issuer: string
+  serial: number
+}
+
+/** The bytes to timestamp, or their digest, which is all that a request holds. */
+type Stamped = Uint8Array | { sha256: Uint8Array }
+
+/** An RFC 3161 timestamp response over the bytes; `at` is epoch seconds. */
+function timestampResponse(bytes: Stamped, at: number, signer: StampSigner): Uint8Array {
+  const infoType = der.oid('1.2.840.113549.1.9.16.1.4')
+  const digits = `${new Date(at * 1000).toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`
+  const info = der.sequence(
+    der.integer(Uint8Array.of(1)),
+    der.oid('1.2.3.4'),
+    der.sequence(SHA256, der.octets('sha256' in bytes ? bytes.sha256 : digestOf(bytes))),
+    der.integer(Uint8Array.of(5)),
+    der.element(0x18, utf8(digits)),
+  )
+  const signedData = der.sequence(
+    der.integer(Uint8Array.of(3)),
+    der.set(SHA256),
+    der.sequence(infoType, der.context(0, der.octets(info))),
+    der.set(signerInfo(infoType, info, signer)),
+  )
+  return der.sequence(
+    der.sequence(der.integer(Uint8Array.of(0))),
+    der.sequence(der.oid('1.2.840.113549.1.7.2'), der.context(0, signedData)),
+  )
+}
+
+function signerInfo(infoType: Uint8Array, info: Uint8Array, signer: StampSigner): Uint8Array {
+  const attributes = [
+    der.sequence(der.oid('1.2.840.113549.1.9.3'), der.set(infoType)),
+    der.sequence(der.oid('1.2.840.113549.1.9.4'), der.set(der.octets(digestOf(info)))),
+  ]
+  return der.sequence(
+    der.integer(Uint8Array.of(1)),
+    der.sequence(nameOf(signer.issuer), der.integer(Uint8Array.of(signer.serial))),
+    SHA256,
+    der.context(0, ...attributes),
+    ECDSA_SHA256,
+    der.octets(signWith(der.set(...attributes), signer.key)),
+  )
+}

@@ -23,7 +23,6 @@ export const usageOf = (...names: readonly (keyof typeof USAGES)[]) =>
 const BASIC_CA = extension('2.5.29.19', der.sequence(der.boolean(true)), true)
 const CA_EXTENSIONS = [BASIC_CA, extension('2.5.29.15', der.bits(Uint8Array.of(0x06), 1), true)]
 
-/** The basic fields of a certificate; times are epoch seconds. */
 export interface CertificateFields {
   serial: number
   issuer: string
@@ -50,7 +49,6 @@ function toBeSigned(fields: CertificateFields, extensions: readonly Uint8Array[]
 const signed = (body: Uint8Array, issuer: Pair) =>
   der.sequence(body, ECDSA_SHA256, der.bits(signWith(body, issuer)))
 
-/** A self-signed certificate of an authority. */
 export function authorityCertificate(fields: Omit<CertificateFields, 'issuer'>): Uint8Array {
   return signed(toBeSigned({ ...fields, issuer: fields.subject }, CA_EXTENSIONS), fields.key)
 }
@@ -86,7 +84,6 @@ function generalNames({ uri = [], email = [], other = [] }: Names): Uint8Array {
   )
 }
 
-/** Overrides for a signing certificate. */
 export interface LeafOptions {
   names?: Names
   /** Fulcio's OIDC issuer extension (V2); null omits it. */

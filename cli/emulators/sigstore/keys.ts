@@ -5,10 +5,8 @@ export interface Pair {
   privateKey: KeyObject
 }
 
-/** A new key pair on a NIST curve. */
 export const newPair = (namedCurve = 'P-256'): Pair => generateKeyPairSync('ec', { namedCurve })
 
-/** A new key pair of a kind that signers use. */
 export const pairOf = (kind: 'P-256' | 'P-384' | 'P-521' | 'Ed25519' | 'RSA'): Pair =>
   kind === 'Ed25519'
     ? generateKeyPairSync('ed25519')
@@ -16,7 +14,6 @@ export const pairOf = (kind: 'P-256' | 'P-384' | 'P-521' | 'Ed25519' | 'RSA'): P
       ? generateKeyPairSync('rsa', { modulusLength: 2048 })
       : newPair(kind)
 
-/** The digest of the bytes, SHA-256 unless another hash is named. */
 export const digestOf = (bytes: Uint8Array, hash = 'sha256') =>
   new Uint8Array(createHash(hash).update(bytes).digest())
 

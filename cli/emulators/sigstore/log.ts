@@ -7,7 +7,6 @@ import { digestOf, type Pair, signWith, spkiOf } from './keys.ts'
 /** Generated JSON that the caller may modify. */
 export type Document = Record<string, unknown>
 
-/** The signature and related data that a log entry records. */
 export interface LogSubmission {
   signature: Uint8Array
   /** The signer's certificate; without one, its key is logged. */
@@ -19,7 +18,6 @@ export interface LogSubmission {
   hash: string
 }
 
-/** Overrides for a log entry. */
 export interface EntryOptions {
   content?: 'message' | 'dsse'
   rekor?: 'v1' | 'v2' | 'unknown' | 'none'
@@ -37,7 +35,6 @@ export interface EntryOptions {
   signatures?: (lines: string) => string
 }
 
-/** A Rekor log: its key, checkpoint origin and version. */
 export interface Log {
   key: Pair
   name: string

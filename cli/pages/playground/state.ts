@@ -1,3 +1,5 @@
+import { isRecord } from '#shared/json.ts'
+
 /** The editors. A key is also the file name in the places of errors and steps. */
 export const PANE_LABELS = {
   object: 'Object',
@@ -35,6 +37,6 @@ export const isField = (name: string): name is PlaygroundField => Object.hasOwn(
 export const FIELDS = Object.keys(FIELD_LABELS).filter(isField)
 
 export function isState(value: unknown): value is PlaygroundState {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+  if (!isRecord(value)) return false
   return Object.entries(value).every(([name, text]) => isField(name) && typeof text === 'string')
 }

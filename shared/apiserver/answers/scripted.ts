@@ -36,7 +36,6 @@ export function createScriptedClient(
   }
 }
 
-/** The reply that one scripted answer gives to a call. */
 export function scriptedReply(answer: ScriptedAnswer, call: Pick<HookCall, 'review'>): HookReply {
   const { touch, hang, close, http, code, text, delaySeconds } = answer
   const common = { by: 'scripted', ...(isJsonObject(touch) && { concurrentChange: touch }) }

@@ -5,7 +5,6 @@ import type { ServedResource } from '../catalog.ts'
 import type { RequestAttributes } from '../context.ts'
 import { reviewRequest } from '../review.ts'
 
-/** What an expression is evaluated on. */
 export interface ExpressionInput {
   matched: ServedResource
   /** With its objects in the version of `matched`. */

@@ -11,7 +11,6 @@ import type { ObjectField } from '../kinds/validation/field.ts'
 import { quoted } from '../kinds/validation/printed.ts'
 import type { FieldError } from '../status.ts'
 
-/** An expression of a policy or webhook. */
 export interface AdmissionExpression {
   /** What the trace calls it: `validations[1]`. */
   name: string

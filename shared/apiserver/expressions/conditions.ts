@@ -20,7 +20,6 @@ export interface ConditionsVerdict {
   message: string
 }
 
-/** The `matchConditions` of a webhook or policy. */
 export interface CompiledConditions {
   /** Why the API server would not store them. */
   errors: FieldError[]
@@ -44,7 +43,6 @@ interface Options {
 
 const MATCH: ConditionsVerdict = { outcome: 'match', message: '' }
 
-/** Compiles match conditions once, for any number of requests. */
 export function compileConditions(
   conditions: readonly JsonObject[],
   options: Options,

@@ -1,15 +1,25 @@
+import { toTagged } from '../../cel/library/tagged.ts'
+import { formatValue } from '../../cel/library/value-text.ts'
 import { serverWording, withOperandTypes } from '../../cel/release/wording.ts'
 import { type Activation, BUDGET_MESSAGE } from '../../cel/run/frame.ts'
 import type { RunResult } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
 import type { Budget } from '../../cel/types.ts'
-import { CelError, type CelResult } from '../../cel/values.ts'
+import {
+  CelError,
+  type CelResult,
+  type CelValue,
+  isList,
+  isMap,
+  Message,
+  mapEntries,
+  Optional,
+} from '../../cel/values.ts'
 import type { ChainContext } from '../context.ts'
 import type { InputObject, InputPlace } from '../source.ts'
 import type { ExpressionTrace } from '../trace.ts'
 import { authorizerHost } from './authorizer.ts'
 import type { AdmissionExpression } from './compile.ts'
-import { previewOf } from './preview.ts'
 
 /** The place of a field in its file. */
 export type FieldPlaces = (path: string) => InputPlace | undefined
@@ -23,7 +33,6 @@ export function placesOf(locate: InputObject['locate']): FieldPlaces {
   }
 }
 
-/** A policy's variables by name. */
 export type PolicyVariables = ReadonlyMap<string, AdmissionExpression>
 
 const NO_VARIABLES: PolicyVariables = new Map()
@@ -127,4 +136,53 @@ function isOutOfBudget(result: RunResult, budget: Budget): boolean {
 function resultOf({ source }: AdmissionExpression, result: RunResult): CelResult {
   if (result.kind === 'value') return result.value
   return new CelError(`expression '${source}' resulted in error: ${serverWording(result)}`)
+}
+
+/** An expression's value in the trace, characters: two lines of a terminal. */
+const MAX_TRACED_VALUE_CHARS = 200
+
+/** The start of a value in CEL's notation. What does not fit is never visited. */
+function previewOf(value: CelValue): string {
+  const text = appended('', value)
+  if (text.length <= MAX_TRACED_VALUE_CHARS) return text
+  return `${text.slice(0, MAX_TRACED_VALUE_CHARS - 1).replace(/[\ud800-\udbff]$/, '')}…`
+}
+
+function appended(text: string, value: CelValue): string {
+  if (text.length > MAX_TRACED_VALUE_CHARS) return text
+  if (typeof value === 'boolean') return text + value
+  if (typeof value === 'string')
+    return text + JSON.stringify(value.slice(0, MAX_TRACED_VALUE_CHARS))
+  if (value instanceof Uint8Array) {
+    return text + formatValue(toTagged(value.slice(0, MAX_TRACED_VALUE_CHARS)))
+  }
+  if (isList(value)) return `${joined(`${text}[`, value, appended)}]`
+  if (isMap(value)) return `${joined(`${text}{`, mapEntries(value), withEntry)}}`
+  if (value instanceof Message)
+    return `${joined(`${text}${value.type}{`, value.fields, withField)}}`
+  if (value instanceof Optional && value.value !== undefined) {
+    return `${appended(`${text}optional.of(`, value.value)})`
+  }
+  return text + formatValue(toTagged(value))
+}
+
+function withEntry(text: string, [key, value]: [CelValue, CelValue]): string {
+  return appended(`${appended(text, key)}: `, value)
+}
+
+function withField(text: string, [name, value]: [string, CelValue]): string {
+  return appended(`${text}${name}: `, value)
+}
+
+function joined<T>(
+  start: string,
+  items: Iterable<T>,
+  add: (text: string, item: T) => string,
+): string {
+  let text = start
+  for (const item of items) {
+    if (text.length > MAX_TRACED_VALUE_CHARS) break
+    text = add(text.length === start.length ? text : `${text}, `, item)
+  }
+  return text
 }

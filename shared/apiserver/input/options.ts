@@ -4,7 +4,6 @@ import type { ClusterState } from '../context.ts'
 import type { InputObject } from '../source.ts'
 import type { RequestPatch } from '../types.ts'
 
-/** What is submitted, to which cluster, and how. */
 export interface SimulationInput {
   /** Submitted in this order. Later requests see the objects that were admitted before. */
   manifests: readonly InputObject[]

@@ -17,7 +17,6 @@ export class Unsendable extends Error {
   }
 }
 
-/** Where a manifest is sent, and what is stored there. */
 export interface ManifestTarget {
   resource: ServedResource
   /** The manifest's own resource, which differs from `resource` if that is a subresource. */

@@ -1,7 +1,6 @@
 import { goJson, isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { fieldAt } from '../fields.ts'
-import { itemSchema, memberSchema } from './schema.ts'
 
 /** A member or list item that is merged and owned on its own. */
 export interface MergeElement {
@@ -64,4 +63,14 @@ function itemElement(value: JsonValue, list: TypeSchema): MergeElement {
   })
   const step = `[${keys.map(([name, key]) => `${name}=${stringifyJson(key)}`).join(',')}]`
   return { id: `k:${goJson(Object.fromEntries(keys))}`, step, value, schema }
+}
+
+export const UNTYPED: TypeSchema = { type: 'any' }
+
+export function memberSchema(schema: TypeSchema, name: string): TypeSchema {
+  return schema.fields?.get(name) ?? itemSchema(schema)
+}
+
+export function itemSchema(schema: TypeSchema): TypeSchema {
+  return schema.items ?? UNTYPED
 }

@@ -3,9 +3,8 @@ import type { TypeSchema } from '../catalog.ts'
 import { fieldAt, listAt, withFields } from '../fields.ts'
 import { badRequest, plainError, type StatusError } from '../status.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
+import { itemSchema, memberSchema } from './elements.ts'
 import { goTypeOf, printed } from './errors.ts'
-import { itemSchema, memberSchema } from './schema.ts'
-import { followsOrder, inPatchOrder, positionsIn } from './strategic-order.ts'
 
 type Member = JsonValue | undefined
 
@@ -147,4 +146,40 @@ function unknownDirective(holder: JsonValue): StatusError {
   return plainError(
     `unknown patch type: ${printed(fieldAt(holder, PATCH))} in map: ${printed(holder)}`,
   )
+}
+
+type Items = readonly JsonValue[]
+
+/** Where each id first occurs. */
+function positionsIn(items: Items, list: TypeSchema): Map<string, number> {
+  return new Map(items.map((item, index) => [itemId(item, list), index] as const).reverse())
+}
+
+/**
+ * Orders a merged list. The items that `wanted` names follow its order. Any other item comes as
+ * late as it can without falling behind one that followed it in `stored`, so new items come first.
+ */
+function inPatchOrder(merged: Items, wanted: Items, stored: Items, list: TypeSchema): JsonValue[] {
+  const wantedAt = positionsIn(wanted, list)
+  const storedAt = positionsIn(stored, list)
+  const ranked = merged.map((item) => {
+    const id = itemId(item, list)
+    return { item, turn: wantedAt.get(id) ?? -1, rank: storedAt.get(id) ?? -1 }
+  })
+  const named = ranked.filter(({ turn }) => turn >= 0).sort((a, b) => a.turn - b.turn)
+  let reached = -1
+  for (const entry of named) {
+    reached = Math.max(reached, entry.rank)
+    entry.rank = reached
+  }
+  const others = ranked.filter(({ turn }) => turn < 0)
+  return [...named, ...others].sort((a, b) => a.rank - b.rank).map(({ item }) => item)
+}
+
+/** True when `order` names all the items, and in their order. */
+function followsOrder(items: Items, order: Items, list: TypeSchema): boolean {
+  const ids = items.map((item) => itemId(item, list))
+  let found = 0
+  for (const entry of order) if (itemId(entry, list) === ids[found]) found++
+  return found === ids.length
 }

@@ -1,8 +1,14 @@
 import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { objectAt } from '../fields.ts'
-import { elementsOf, isGranularList, isGranularObject, type MergeElement } from './elements.ts'
-import { itemSchema, memberSchema } from './schema.ts'
+import {
+  elementsOf,
+  isGranularList,
+  isGranularObject,
+  itemSchema,
+  type MergeElement,
+  memberSchema,
+} from './elements.ts'
 
 /**
  * The atomic lists, maps and structs that a configuration sets, such as `.spec.containers[0].args`.

@@ -4,8 +4,8 @@ import { fieldAt, listAt, objectAt, stringAt, withMetadata } from '../fields.ts'
 import { badRequest } from '../status.ts'
 import type { RequestPatch } from '../types.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
+import { itemSchema, memberSchema, UNTYPED } from './elements.ts'
 import { hasLastApplied, LAST_APPLIED, lastApplied, withLastApplied } from './last-applied.ts'
-import { itemSchema, memberSchema, UNTYPED } from './schema.ts'
 
 /** One value as it was last applied, as it is stored, and as the manifest has it. */
 interface Versions<Value> {

@@ -1,8 +1,7 @@
 import { isJsonObject, type JsonValue } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
-import { elementsOf, KEYLESS, type MergeElement } from './elements.ts'
+import { elementsOf, itemSchema, KEYLESS, type MergeElement, memberSchema } from './elements.ts'
 import { goTypeOf, printed } from './errors.ts'
-import { itemSchema, memberSchema } from './schema.ts'
 
 const GO_TYPES = { string: 'string', numeric: 'int64', boolean: 'bool' }
 

@@ -7,7 +7,6 @@ import type { InputObject, InputPlace } from '../source.ts'
 import { type PolicyPrograms, programsOf } from './compile.ts'
 import { type ParamKind, paramKindOf } from './params.ts'
 
-/** A binding of either kind of policy. */
 export interface PolicyBinding {
   name: string
   policyName: string

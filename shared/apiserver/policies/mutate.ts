@@ -13,7 +13,7 @@ import { atomicPaths, mergeMembers } from '../merge/structured.ts'
 import { schemaMismatch } from '../merge/typed.ts'
 import { decodePatched, withinBounds, withOperations } from '../patched.ts'
 import { internalError } from '../status.ts'
-import type { PolicyMutation } from './compile-mutations.ts'
+import type { PolicyMutation } from './compile.ts'
 import { withoutKind } from './namespace.ts'
 import { configurationOf, operationsOf, UnconvertibleValue } from './patch-value.ts'
 

@@ -8,7 +8,6 @@ import type { StepReport } from '../trace.ts'
 import type { BoundPolicies, BoundPolicy, PolicyBinding } from './bind.ts'
 import { findParams } from './params.ts'
 
-/** What names a step in the trace. */
 export type StepLabel = Pick<StepReport, 'name' | 'parent' | 'param' | 'place'>
 
 /** One evaluation of a policy: under one binding, with one parameter object. */

@@ -7,7 +7,6 @@ import { NAMESPACES } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import { resourceText } from '../status.ts'
 
-/** A decoded object of the cluster. */
 export interface ClusterEntry extends InputObject {
   resource: ServedResource
   /** What decoding has dropped. */

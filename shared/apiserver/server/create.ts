@@ -5,9 +5,8 @@ import { withDistinctOwners } from '../kinds/strategy/owners.ts'
 import { alreadyExists, badRequest, notFound, plainError, resourceText } from '../status.ts'
 import { inNamespace } from './body.ts'
 import { attributesOf, type RoutedRequest } from './route.ts'
-import { runMutation, runValidation } from './stages.ts'
+import { prepareAndValidate, runMutation, runValidation } from './stages.ts'
 import { readStored, store } from './storage.ts'
-import { prepareAndValidate } from './validation.ts'
 
 /** Metadata that a client cannot set. */
 const SYSTEM_FIELDS = {

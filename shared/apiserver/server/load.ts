@@ -1,27 +1,45 @@
+import { isJsonEqual } from '../../json.ts'
 import { ADMISSION_GROUP, CONFIGURING_GROUPS } from '../api-version.ts'
+import { type Catalog, DecodeError } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
-import { nameOf, stringAt } from '../fields.ts'
+import { nameOf, stringAt, withMetadata } from '../fields.ts'
+import { deprecationOf } from '../kinds/deprecation.ts'
 import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { mutatingPolicies } from '../policies/mutating.ts'
 import { validatingPolicies } from '../policies/validating.ts'
-import type { InputError } from '../source.ts'
-import { fieldErrorText, invalid } from '../status.ts'
-import type { AdmissionChain, ChainOptions, LoadedChain } from '../types.ts'
+import type { InputError, InputObject, InputPlace } from '../source.ts'
+import {
+  fieldErrorText,
+  invalid,
+  notFound,
+  plainError,
+  resourceText,
+  StatusError,
+} from '../status.ts'
+import type {
+  AdmissionChain,
+  ChainOptions,
+  ChainRequest,
+  ChainResult,
+  LoadedChain,
+} from '../types.ts'
 import { hooksOf } from '../webhooks/hook.ts'
-import { admitRequest } from './admit.ts'
-import { type ClusterEntry, clusterStateOf } from './cluster.ts'
-import { readEntries } from './entries.ts'
+import { readBody } from './body.ts'
+import { type ClusterEntry, clusterStateOf, storageKeyOf } from './cluster.ts'
+import { create } from './create.ts'
+import { deleteCollection, deleteObject } from './delete.ts'
+import { attributesOf, type RoutedRequest, route } from './route.ts'
 import { RequestRun } from './run.ts'
-import type { ChainStages } from './stages.ts'
+import { type ChainStages, objectErrors, runMutation, runValidation } from './stages.ts'
+import { readStored, withoutManagedFields } from './storage.ts'
 import { asStored, creationOf, pastContext } from './stored.ts'
-import { objectErrors } from './validation.ts'
+import { update } from './update.ts'
 
 /** Settings that v1beta1 allowed, which an old cluster may still have. */
 const LEGACY =
   /^webhooks\[\d+\]\.(name: Duplicate value|sideEffects: Unsupported value: "(Some|Unknown)")/
 
-/** Builds the admission chain of a cluster from its objects. */
 export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
   const { chain, errors } = await loadUsable(options)
   return errors.length > 0 ? { ok: false, errors } : { ok: true, chain }
@@ -85,4 +103,108 @@ function dynamicStages(
     validatingPolicies: validatingPolicies(...bound('ValidatingAdmissionPolicy')),
     validatingWebhooks: hooksOf(all('ValidatingWebhookConfiguration'), 'validate', cluster.minor),
   }
+}
+
+interface Entries {
+  entries: ClusterEntry[]
+  errors: InputError[]
+  /** Unknown fields. The API server drops them, but a misspelled selector changes every verdict. */
+  dropped: string[]
+}
+
+/** Decodes the objects of a cluster. An object may be given twice only if both copies are equal. */
+function readEntries(inputs: readonly InputObject[], catalog: Catalog): Entries {
+  const entries = new Map<string, ClusterEntry>()
+  const errors: InputError[] = []
+  const dropped: string[] = []
+  for (const input of inputs) {
+    const { object, locate } = input
+    const subject = `${stringAt(object, 'kind') || 'object'} ${JSON.stringify(nameOf(object))}`
+    try {
+      const entry = decodeEntry(input, catalog)
+      const key = `${resourceText(entry.resource.gvr)}/${storageKeyOf(entry.object)}`
+      const earlier = entries.get(key) ?? entry
+      if (!isJsonEqual(earlier.object, entry.object)) {
+        const other = at(earlier.locate?.('metadata.name'))
+        throw new DecodeError(`differs from another of the same name${other}`, 'metadata.name')
+      }
+      entries.set(key, earlier)
+      for (const path of entry.unknownFields) {
+        dropped.push(`the unknown field "${path}" of ${subject}${at(locate?.(path))} has no effect`)
+      }
+    } catch (thrown) {
+      if (!(thrown instanceof DecodeError)) throw thrown
+      errors.push({ message: `${subject}: ${thrown.message}`, place: locate?.(thrown.path) })
+    }
+  }
+  return { entries: [...entries.values()], errors, dropped }
+}
+
+function at(place: InputPlace | undefined): string {
+  return place === undefined ? '' : ` at ${place.file}:${place.line}`
+}
+
+function decodeEntry({ object: written, locate }: InputObject, catalog: Catalog) {
+  const [apiVersion, kind] = [stringAt(written, 'apiVersion'), stringAt(written, 'kind')]
+  const resource = catalog.resourceOf(apiVersion, kind)
+  if (resource === undefined) {
+    const message = `no matches for kind "${kind}" in version "${apiVersion}"`
+    throw new DecodeError(
+      `${message}; a custom resource needs its CustomResourceDefinition`,
+      'kind',
+    )
+  }
+  const { object: decoded, unknownFields } = resource.kind.decode(written)
+  if (nameOf(decoded) === '') throw new DecodeError('metadata.name: Required value', 'metadata')
+  const namespace = stringAt(decoded, 'metadata', 'namespace') || 'default'
+  const object = withMetadata(resource.kind.withDefaults(decoded), {
+    namespace: resource.isNamespaced ? namespace : undefined,
+  })
+  return { object, locate, resource, unknownFields }
+}
+
+/** Runs one request through its handler. A `StatusError` becomes the verdict. */
+async function admitRequest(
+  request: ChainRequest,
+  stages: ChainStages,
+  run: RequestRun,
+): Promise<ChainResult> {
+  try {
+    return run.succeeded(await handle(route(request, stages, run)))
+  } catch (thrown) {
+    if (thrown instanceof StatusError) return run.refused(thrown.status)
+    if (thrown instanceof DecodeError) return run.refused(plainError(thrown.message).status)
+    throw thrown
+  }
+}
+
+/** Returns the HTTP status. */
+async function handle(routed: RoutedRequest): Promise<number> {
+  const deprecation = deprecationOf(routed.parent.kind, routed.run.cluster.minor)
+  if (deprecation) routed.run.warn(deprecation)
+  const { operation } = routed.request
+  const isCollection = operation === 'DELETE' && routed.name === ''
+  if (operation !== 'CONNECT' && !isCollection) routed.run.limitToOneWrite()
+  if (operation === 'CREATE') return create(readBody(routed), routed)
+  if (operation === 'UPDATE') return update(routed)
+  if (operation === 'GET') read(routed)
+  else if (operation === 'CONNECT') await connect(routed)
+  else await (isCollection ? deleteCollection(routed) : deleteObject(routed))
+  return 200
+}
+
+function read(routed: RoutedRequest): void {
+  const { resource, parent, name, run } = routed
+  const stored = readStored(routed)
+  if (stored === undefined) throw notFound(resource.gvr, name)
+  if (resource === parent) run.object = withoutManagedFields(stored)
+  run.end({ outcome: 'skipped', reason: 'admission does not see reads' })
+}
+
+/** Admission sees only the options, and runs before the API server looks for the Pod. */
+async function connect(routed: RoutedRequest): Promise<void> {
+  const { stages, run } = routed
+  const attributes = attributesOf(routed, 'CONNECT', readBody(routed), null)
+  await runMutation(stages, attributes, run)
+  await runValidation(stages, { ...attributes, object: run.object }, run)
 }

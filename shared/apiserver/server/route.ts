@@ -7,7 +7,6 @@ import type { ChainRequest } from '../types.ts'
 import type { RequestRun } from './run.ts'
 import type { ChainStages } from './stages.ts'
 
-/** A request that has found its handler, with what its URL says. */
 export interface RoutedRequest {
   request: ChainRequest
   resource: ServedResource

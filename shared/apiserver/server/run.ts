@@ -4,6 +4,7 @@ import {
   REQUEST_TIMEOUT_MS,
   WRITE_TIMEOUT_MS,
 } from '../../limits/api-server.ts'
+import { MAX_WARNING_CHARS, MAX_WARNINGS_CHARS } from '../../limits/review.ts'
 import { changesBetween } from '../changes.ts'
 import type { ClusterState, RequestAttributes } from '../context.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
@@ -14,7 +15,6 @@ import type { WebhookClient } from '../webhook-client.ts'
 import { HookAllowance } from '../webhooks/allowance.ts'
 import type { HookContext } from '../webhooks/hook.ts'
 import { bareNamespace, givenNamespace, namespaceAssumption } from './cluster.ts'
-import { warningHeaders } from './warnings.ts'
 
 /** The state of one request: its simulated clock, and everything that the stages report. */
 export class RequestRun implements HookContext {
@@ -178,4 +178,31 @@ export class RequestRun implements HookContext {
 
 function isRefusal({ outcome }: TraceStep): boolean {
   return outcome === 'denied' || outcome === 'failed'
+}
+
+/**
+ * The `Warning` headers that distinct texts become. Once their total is too long, all are cut,
+ * those before as well, and further ones are added only while there is room.
+ */
+function warningHeaders(texts: Iterable<string>): string[] {
+  let kept: string[][] = []
+  let total = 0
+  let isCutting = false
+  for (const text of texts) {
+    if (isCutting && total >= MAX_WARNINGS_CHARS) break
+    const characters = isCutting ? cut([...text]) : [...text]
+    // A header cannot carry a control character, so a warning of two lines is lost whole.
+    if (text === '' || /\p{Cc}/u.test(characters.join(''))) continue
+    kept.push(characters)
+    total += characters.length
+    if (isCutting || total <= MAX_WARNINGS_CHARS) continue
+    isCutting = true
+    kept = kept.map(cut)
+    total = kept.flat().length
+  }
+  return kept.map((characters) => characters.join(''))
+}
+
+function cut(characters: string[]): string[] {
+  return characters.slice(0, MAX_WARNING_CHARS)
 }

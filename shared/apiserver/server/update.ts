@@ -7,9 +7,8 @@ import { inNamespace, readBody } from './body.ts'
 import { create } from './create.ts'
 import { readPatched } from './patch.ts'
 import { attributesOf, type RoutedRequest } from './route.ts'
-import { runMutation } from './stages.ts'
+import { prepareAndValidate, runMutation } from './stages.ts'
 import { readStored, store, untilUnchanged, withoutManagedFields } from './storage.ts'
-import { prepareAndValidate } from './validation.ts'
 
 /** Resources where a PUT creates an object that does not exist. */
 const CREATED_BY_PUT =

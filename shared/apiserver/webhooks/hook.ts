@@ -9,7 +9,6 @@ import type { StepReport } from '../trace.ts'
 import type { WebhookClient } from '../webhook-client.ts'
 import type { HookAllowance } from './allowance.ts'
 
-/** One entry of a webhook configuration, ready to be matched and called. */
 export interface Hook {
   name: string
   configuration: string

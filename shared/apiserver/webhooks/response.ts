@@ -17,7 +17,6 @@ export interface HookResponse {
   auditAnnotations: Readonly<Record<string, string>>
 }
 
-/** The review that a response has to belong to. */
 interface Asked {
   uid: string
   phase: Phase

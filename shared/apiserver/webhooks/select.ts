@@ -12,7 +12,6 @@ export interface HookInvocation {
   hook: Hook
   matched: ServedResource
   request: RequestAttributes
-  /** What its step in the trace has so far. */
   step: Hook['step'] & { expressions?: readonly ExpressionTrace[] }
 }
 

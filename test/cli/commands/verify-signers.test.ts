@@ -3,10 +3,15 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { certified, keylessSigner, witnessed } from '#cli/emulators/publish/evidence.ts'
+import {
+  certified,
+  keylessSigner,
+  localSigner,
+  type Signer,
+  witnessed,
+} from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { ISSUER, LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import { type Minted, mint, mintRoot, pemOf } from '#test/fakes/pki.ts'

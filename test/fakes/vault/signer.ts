@@ -1,5 +1,5 @@
 import { createHash, createPublicKey, type KeyObject } from 'node:crypto'
-import type { Signer } from '#cli/emulators/publish/signer.ts'
+import type { Signer } from '#cli/emulators/publish/evidence.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 
 /** A transit key and how to reach it. */

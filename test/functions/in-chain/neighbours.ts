@@ -1,5 +1,4 @@
-import { catchAll } from '#cli/emulators/apiserver/configuration.ts'
-import { type OtherWebhook, replyOf } from '#cli/emulators/apiserver/other-webhook.ts'
+import { catchAll, type OtherWebhook, replyOf } from '#cli/emulators/apiserver/server.ts'
 import { type ScriptedAnswer, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
 import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'

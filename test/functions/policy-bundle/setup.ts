@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { type BundleTimes, payloadOf, signedBundle } from '#cli/commands/bundle/write.ts'
 import { parseConfig } from '#cli/config/parse.ts'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
+import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'

@@ -1,8 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { certified, keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import {
+  certified,
+  keylessSigner,
+  localSigner,
+  type Signer,
+} from '#cli/emulators/publish/evidence.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import type { ClusterClient, JsonRecord } from '#shared/cluster/types.ts'
 import { hashOfTexts } from '#shared/engine/host-calls/resolve-attestor.ts'
 import type { EngineOptions } from '#shared/engine/instance.ts'

@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { witnessed } from '#cli/emulators/publish/evidence.ts'
+import { localSigner, witnessed } from '#cli/emulators/publish/evidence.ts'
 import {
   bundleReferrer,
   dsseBundle,
@@ -10,7 +10,6 @@ import {
 } from '#cli/emulators/publish/formats.ts'
 import { pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushSignatureTag, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { signWith, spkiOf } from '#cli/emulators/sigstore/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'

@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import {
   bundleReferrer,
   dsseBundle,
@@ -8,7 +9,6 @@ import {
 } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushSignatureTag, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'

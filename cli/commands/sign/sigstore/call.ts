@@ -1,6 +1,6 @@
+import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { parseJson } from '#shared/json.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createGuardedFetch, networkCodeOf } from '#shared/registry/fetch.ts'
@@ -70,12 +70,8 @@ export function libraryReason(thrown: unknown): string {
   return code === '' ? 'its answer cannot be read' : `connection failed${code}`
 }
 
+/** Empty unless the body is JSON with a message. Proxies, for example, respond with HTML. */
 function messageIn(body: Bytes): string {
-  try {
-    const message = dig(parseJson(Buffer.from(body).toString()), 'message')
-    return typeof message === 'string' ? `: ${message}` : ''
-  } catch {
-    // Proxies answer with HTML. The status says enough.
-    return ''
-  }
+  const message = dig(parseSecretJson(Buffer.from(body).toString()), 'message')
+  return typeof message === 'string' ? `: ${message}` : ''
 }

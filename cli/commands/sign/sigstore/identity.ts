@@ -1,7 +1,6 @@
+import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { fromUtf8 } from '#shared/bytes.ts'
-import { type JsonValue, parseJson } from '#shared/json.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
@@ -67,7 +66,7 @@ async function tokenOfActions(address: string, bearer: string, signal: AbortSign
     authorization: `Bearer ${bearer}`,
     signal,
   })
-  const token = dig(jsonIn(answer), 'value')
+  const token = dig(parseSecretJson(Buffer.from(answer).toString()), 'value')
   if (typeof token === 'string') return token
   throw serviceError(service, address, 'answered without a token')
 }
@@ -75,7 +74,7 @@ async function tokenOfActions(address: string, bearer: string, signal: AbortSign
 /** Names the errors that Fulcio would only call "invalid". The token is not verified here. */
 function checked(token: string): string {
   const [, payload] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token) ?? []
-  const claims = jsonIn(Buffer.from(payload ?? '', 'base64url'))
+  const claims = parseSecretJson(Buffer.from(payload ?? '', 'base64url').toString())
   const [subject, email, expiry] = ['sub', 'email', 'exp'].map((name) => dig(claims, name))
   if (!subject && !email) throw badInput('the identity token is not a JWT with a subject')
   if (email && !dig(claims, 'email_verified')) {
@@ -85,13 +84,4 @@ function checked(token: string): string {
     throw badInput(`the identity token expired at ${new Date(expiry * 1000).toISOString()}`)
   }
   return token
-}
-
-/** Undefined for invalid JSON, whose error would quote the token. */
-function jsonIn(bytes: Uint8Array): JsonValue | undefined {
-  try {
-    return parseJson(fromUtf8(bytes))
-  } catch {
-    return undefined
-  }
 }

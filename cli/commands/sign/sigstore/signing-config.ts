@@ -6,13 +6,11 @@ import {
 } from '@sigstore/protobuf-specs'
 import { badInput } from '#cli/common/errors.ts'
 
-/** A transparency log and the version of its API. */
 export interface RekorService {
   url: string
   version: number
 }
 
-/** The services that one signature goes to. */
 export interface SigstoreServices {
   fulcio?: string | undefined
   oidc?: string | undefined

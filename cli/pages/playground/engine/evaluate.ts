@@ -1,14 +1,17 @@
 import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
-import type { Catalog } from '#shared/apiserver/catalog.ts'
+import { type Catalog, DecodeError } from '#shared/apiserver/catalog.ts'
+import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import { fixedRandom } from '#shared/apiserver/generated.ts'
 import { readAnswers } from '#shared/apiserver/input/answers.ts'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
 import { simulate } from '#shared/apiserver/input/simulate.ts'
+import type { InputError, InputObject, InputPlace } from '#shared/apiserver/source.ts'
+import type { Simulation } from '#shared/apiserver/types.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
-import type { PlaygroundResult } from '../outcome.ts'
+import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
+import type { KeyedError, PlaygroundResult } from '../outcome.ts'
 import type { PaneName, PlaygroundState } from '../state.ts'
-import { invalidFields, undecodedFields, unusedAnswers } from './findings.ts'
-import { createImageClient } from './image-client.ts'
-import { isImageCall, loadImagePolicies } from './image-policies.ts'
+import { createImageClient, isImageCall, loadImagePolicies } from './image-policies.ts'
 import { readOptions } from './options.ts'
 
 const unscripted: WebhookClient = async () => ({
@@ -52,7 +55,7 @@ export async function evaluateState(
         ours.startRequest()
       },
     },
-    { answer, startedAt: now, random: steadyRandom() },
+    { answer, startedAt: now, random: fixedRandom() },
   )
   return {
     simulations,
@@ -70,12 +73,47 @@ export async function evaluateState(
   }
 }
 
-/** Park and Miller's generator with a fixed seed, so uids and names do not change while typing. */
-function steadyRandom(): () => number {
-  const modulus = 2 ** 31 - 1
-  let state = 20_140_607
-  return () => {
-    state = (state * 48_271) % modulus
-    return state / modulus
-  }
+// These findings are underlined in the editors, but do not stop the chain from running.
+
+/** Unknown fields, and values of the wrong type. The catalog is missing if no request was sent. */
+function undecodedFields(
+  objects: readonly InputObject[],
+  catalog: Catalog | undefined,
+): KeyedError[] {
+  return objects.flatMap(({ object, locate }): KeyedError[] => {
+    const served = catalog?.resourceOf(stringAt(object, 'apiVersion'), stringAt(object, 'kind'))
+    try {
+      const paths = served?.kind.decode(object).unknownFields.slice(0, MAX_SHOWN_ITEMS) ?? []
+      return paths.map((path) => ({
+        message: `unknown field "${path}"`,
+        place: locate?.(path),
+        key: path.split('.').at(-1),
+      }))
+    } catch (thrown) {
+      if (!(thrown instanceof DecodeError)) throw thrown
+      return [{ message: thrown.message, place: locate?.(thrown.path) }]
+    }
+  })
+}
+
+/** The fields that object validation refused. */
+function invalidFields({ request, result }: Simulation): InputError[] {
+  if (result.steps[result.refusedAt ?? -1]?.stage !== 'object-validation') return []
+  const causes = objectsAt(result.status.details, 'causes').slice(0, MAX_SHOWN_ITEMS)
+  return causes.map((cause) => {
+    const field = stringAt(cause, 'field')
+    return { message: `${field}: ${stringAt(cause, 'message')}`, place: request.locate?.(field) }
+  })
+}
+
+/** Answers whose name no webhook has. */
+function unusedAnswers(
+  places: ReadonlyMap<string, InputPlace>,
+  objects: readonly InputObject[],
+): InputError[] {
+  const webhooks = objects.flatMap(({ object }) => objectsAt(object, 'webhooks'))
+  const names = new Set(['*', ...webhooks.map((webhook) => stringAt(webhook, 'name'))])
+  return [...places]
+    .filter(([name]) => !names.has(name))
+    .map(([name, place]) => ({ message: `no webhook is named ${JSON.stringify(name)}`, place }))
 }

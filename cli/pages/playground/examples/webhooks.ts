@@ -14,7 +14,6 @@ const HAS_TEAM = `
         object.metadata.?labels.team.orValue("") in ["shop", "search"]
       message: every Pod belongs to a known team`
 
-/** What the page opens with. */
 export const TOUR: PlaygroundExample = {
   title: 'A Pod through the whole chain',
   lesson:

@@ -1,11 +1,11 @@
 import type { GroupVersionKind } from '../../../admission/types.ts'
-import { isJsonObject, type JsonObject } from '../../../json.ts'
+import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
 import type { ServedKind, ServedResource, TypeSchema } from '../../catalog.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../fields.ts'
+import { StatusError } from '../../status.ts'
 import type { GoType } from '../go/types.ts'
-import { withSchemaDefaults } from './defaults.ts'
 import { pruneResource } from './prune.ts'
-import { mergeSchemaOf, PRESERVE } from './schema.ts'
+import { memberSchema, mergeSchemaOf, PRESERVE } from './schema.ts'
 
 const VERBS = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update', 'watch']
 const SUBRESOURCE_VERBS = ['get', 'patch', 'update']
@@ -60,4 +60,51 @@ function customKind(
     decode: (value) => pruneResource(value, root, metadata),
     withDefaults: (object) => objectAt(withSchemaDefaults(object, root)),
   }
+}
+
+/**
+ * Values that a CRD's defaults add to one object. Defaults inside defaulted lists multiply, and
+ * etcd would not take an object with this many.
+ */
+const MAX_DEFAULTED_VALUES = 500_000
+
+/** Sets a CRD's defaults where a field is absent, or null without being nullable. */
+function withSchemaDefaults(object: JsonObject, root: JsonObject): JsonValue {
+  let added = 0
+
+  function visit(
+    given: JsonValue | undefined,
+    schema: JsonObject,
+    isInDefault: boolean,
+  ): JsonValue {
+    const isUnset = given === undefined || (given === null && schema.nullable !== true)
+    const value = isUnset ? (schema.default ?? null) : given
+    const isAdded = isInDefault || isUnset
+    if (isAdded && ++added > MAX_DEFAULTED_VALUES) throw tooLarge()
+    if (Array.isArray(value))
+      return value.map((item) => visit(item, objectAt(schema, 'items'), isAdded))
+    if (!isJsonObject(value)) return value
+    const result: JsonObject = {}
+    for (const key of new Set([...Object.keys(value), ...defaultedKeys(schema)])) {
+      setOwn(result, key, visit(fieldAt(value, key), memberSchema(schema, key) ?? {}, isAdded))
+    }
+    return result
+  }
+
+  return visit(object, root, false)
+}
+
+function defaultedKeys(schema: JsonObject): string[] {
+  const properties = objectAt(schema, 'properties')
+  return Object.keys(properties).filter(
+    (key) => (fieldAt(properties, key, 'default') ?? null) !== null,
+  )
+}
+
+function tooLarge(): StatusError {
+  return new StatusError({
+    code: 413,
+    reason: 'RequestEntityTooLarge',
+    message: `Request entity too large: the defaults of its CustomResourceDefinition add more than ${MAX_DEFAULTED_VALUES} values`,
+  })
 }

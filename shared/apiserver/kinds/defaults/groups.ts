@@ -1,4 +1,4 @@
-import { cpuMetric } from '../convert/metrics.ts'
+import { cpuMetric } from '../convert/autoscaler.ts'
 import { type DefaultsTable, when } from './rule.ts'
 
 const ROLLING = [{ type: 'RollingUpdate' }, when('type', 'RollingUpdate', { rollingUpdate: {} })]
@@ -10,7 +10,6 @@ const DEVICE_COUNT = [
 const MATCHING = { matchPolicy: 'Equivalent', namespaceSelector: {}, objectSelector: {} }
 const WEBHOOK = { ...MATCHING, failurePolicy: 'Fail', timeoutSeconds: 10 }
 
-/** The defaults of every group but the core. */
 export const GROUP_DEFAULTS: DefaultsTable = {
   'admissionregistration/v1.MutatingWebhook': { ...WEBHOOK, reinvocationPolicy: 'Never' },
   'admissionregistration/v1.ValidatingWebhook': WEBHOOK,

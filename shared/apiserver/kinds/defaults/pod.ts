@@ -1,8 +1,7 @@
 import type { JsonObject } from '../../../json.ts'
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import { objectAt, objectsAt } from '../../fields.ts'
-import { amountsAt } from '../plugins/amounts.ts'
-import { podAmounts } from '../plugins/pod-resources.ts'
+import { amountsAt, podAmounts } from '../plugins/amounts.ts'
 import { fillIn } from './rule.ts'
 
 // The API server's grammar of references differs from that of shared/image: it takes one-letter

@@ -21,7 +21,6 @@ export type GoType = { name: string } & (
 
 export interface GoField {
   name: string
-  /** Its position in the struct. */
   index: number
   type: GoType
   /** The `typeof` of the values that need no decoding, if there is one. */

@@ -7,8 +7,7 @@ import {
 } from '../../context.ts'
 import { objectAt, objectsAt, stringAt, withMetadata } from '../../fields.ts'
 import { aggregate } from '../../status.ts'
-import { type Amounts, amountsAt, compareAmounts, thousandths } from './amounts.ts'
-import { podAmounts } from './pod-resources.ts'
+import { type Amounts, amountsAt, compareAmounts, podAmounts, thousandths } from './amounts.ts'
 import { CONTAINER_NOUNS, containersOf, withSpec, written } from './requests.ts'
 
 const LIMIT_RANGES = { group: '', resource: 'limitranges' }

@@ -1,7 +1,6 @@
 import type { JsonObject } from '../../../json.ts'
 import { objectAt, objectsAt, stringAt } from '../../fields.ts'
-import { type Amounts, amountsAt, largestAmounts, totalAmounts } from './amounts.ts'
-import { podAmounts } from './pod-resources.ts'
+import { type Amounts, amountsAt, largestAmounts, podAmounts, totalAmounts } from './amounts.ts'
 import { storageClassOf } from './storage.ts'
 
 type Charge = [name: string, amount: string]

@@ -74,7 +74,6 @@ export class ObjectField {
     return new ObjectField(this.#member(name), path, this.errors)
   }
 
-  /** The value of a map's key. */
   key(key: string): ObjectField {
     return new ObjectField(this.#member(key), `${this.path}[${key}]`, this.errors)
   }

@@ -58,7 +58,6 @@ export const MAX_PORT = 65_535
 export const MAX_INT32 = 2 ** 31 - 1
 export const PROTOCOLS = ['SCTP', 'TCP', 'UDP']
 
-/** A port by number or by name. */
 export function checkPort(port: ObjectField): void {
   if (typeof port.value === 'string') port.satisfies(portNameErrors)
   else port.between(1, MAX_PORT)

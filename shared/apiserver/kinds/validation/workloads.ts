@@ -5,12 +5,9 @@ import { checkClaimSpec } from './claim.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsLabelErrors } from './names.ts'
 import { checkTemplate } from './pod/spec.ts'
-import {
-  checkDaemonSetStrategy,
-  checkDeploymentStrategy,
-  checkStatefulSetStrategy,
-} from './rollout.ts'
+import { internal } from './printed.ts'
 import { checkSelector, checkSelects, shownSelector } from './selector.ts'
+import { checkAtMostAll, checkCountOrPercent, countOrPercent } from './values.ts'
 
 export const checkDeployment: KindCheck = (object, old, { cluster }) => {
   const spec = object.at('spec')
@@ -159,4 +156,76 @@ function checkRunsForever(spec: ObjectField, kind: string): void {
 function checkSelectorKept(spec: ObjectField, old: ObjectField): void {
   const selector = spec.at('selector')
   if (old.isSet) selector.immutable(old.at('spec').at('selector'), shownSelector(selector))
+}
+
+const STRATEGY = { Type: '', RollingUpdate: { MaxUnavailable: 0, MaxSurge: 0 } }
+const PARTITIONED = { Partition: 0, MaxUnavailable: null }
+
+function checkDeploymentStrategy(strategy: ObjectField): void {
+  const [type, rolling] = [strategy.at('type').text, strategy.at('rollingUpdate')]
+  if (type === 'Recreate')
+    rolling.ifSet?.forbidden("may not be specified when strategy `type` is 'Recreate'")
+  else if (type === 'RollingUpdate') {
+    const [unavailable, surge] = checkBounds(rolling)
+    if (!countOrPercent(unavailable) && !countOrPercent(surge))
+      unavailable.invalid('may not be 0 when `maxSurge` is 0')
+    checkAtMostAll(unavailable)
+  } else strategy.unsupported(['Recreate', 'RollingUpdate'], internal(strategy.value, STRATEGY))
+}
+
+function checkDaemonSetStrategy(strategy: ObjectField): void {
+  const type = strategy.at('type').text
+  if (type === 'RollingUpdate') {
+    const [unavailable, surge] = checkBounds(strategy.at('rollingUpdate'))
+    checkAtMostAll(unavailable)
+    checkAtMostAll(surge)
+    if (countOrPercent(unavailable) && countOrPercent(surge))
+      surge.invalid('may not be set when maxUnavailable is non-zero')
+    if (!countOrPercent(unavailable) && !countOrPercent(surge))
+      unavailable.missing('cannot be 0 when maxSurge is 0')
+  } else if (type !== 'OnDelete')
+    strategy.unsupported(['RollingUpdate', 'OnDelete'], internal(strategy.value, STRATEGY))
+}
+
+function checkBounds(rolling: ObjectField): readonly [ObjectField, ObjectField] {
+  const bounds = [rolling.at('maxUnavailable'), rolling.at('maxSurge')] as const
+  bounds.forEach(checkCountOrPercent)
+  return bounds
+}
+
+function checkStatefulSetStrategy(strategy: ObjectField): void {
+  const [type, rolling] = [strategy.at('type').text, strategy.at('rollingUpdate')]
+  if (type === 'RollingUpdate') rolling.at('partition').nonNegative()
+  else if (type === 'OnDelete')
+    rolling.ifSet?.invalid(
+      "only allowed for updateStrategy 'RollingUpdate'",
+      internal(rolling.value, PARTITIONED),
+    )
+  else
+    strategy.invalid(
+      "must be 'RollingUpdate' or 'OnDelete'",
+      internal(strategy.value, { Type: '', RollingUpdate: PARTITIONED }),
+    )
+}
+
+const SPEC = {
+  MinAvailable: null,
+  Selector: null,
+  MaxUnavailable: null,
+  UnhealthyPodEvictionPolicy: null,
+}
+
+export const checkDisruptionBudget: KindCheck = (budget) => {
+  const spec = budget.at('spec')
+  const bounds = [spec.at('minAvailable'), spec.at('maxUnavailable')]
+  if (bounds.every(({ isSet }) => isSet)) {
+    const shown = { ...objectAt(spec.value), selector: shownSelector(spec.at('selector')) }
+    spec.invalid('minAvailable and maxUnavailable cannot be both set', internal(shown, SPEC))
+  }
+  for (const bound of bounds) {
+    checkCountOrPercent(bound)
+    checkAtMostAll(bound)
+  }
+  checkSelector(spec.at('selector'))
+  spec.at('unhealthyPodEvictionPolicy').ifSet?.oneOf('AlwaysAllow', 'IfHealthyBudget')
 }

@@ -1,6 +1,6 @@
+import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { keyPair } from '#test/shared/signature/setup.ts'
 import { keys } from './world.ts'
 

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { signatureClaim } from '#cli/commands/sign/claim.ts'
-import { agreesToPublish } from '#cli/commands/sign/sigstore/consent.ts'
-import { serviceUrl } from '#cli/commands/sign/sigstore/instance.ts'
+import { agreesToPublish, serviceUrl } from '#cli/commands/sign/sigstore/instance.ts'
 import { servicesOf } from '#cli/commands/sign/sigstore/signing-config.ts'
 import { recorder } from '#test/cli/harness.ts'
 import { signingConfigOf } from '#test/fakes/signing-services.ts'

@@ -1,7 +1,7 @@
 import https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { CalledWebhook } from '#cli/emulators/apiserver/configuration.ts'
+import type { CalledWebhook } from '#cli/emulators/apiserver/server.ts'
 import { type ApiServerOptions, createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'

@@ -1,3 +1,4 @@
+import { localSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import {
   attestationOf,
   bundleReferrer,
@@ -6,7 +7,6 @@ import {
   toBytes,
 } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
-import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { CREATED_ANNOTATION } from '#shared/signature/layouts/referrer.ts'

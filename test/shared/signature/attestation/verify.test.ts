@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
 import {
   type Attested,
   attestationLayer,
@@ -9,7 +9,6 @@ import {
 } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { FACT_TTL_MS, REJECTION_TTL_MS } from '#shared/limits/cache.ts'

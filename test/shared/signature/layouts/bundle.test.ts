@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import {
   bundleReferrer,
   dsseBundle,
@@ -19,7 +20,6 @@ import {
   pushReferrer,
 } from '#cli/emulators/publish/push.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner } from '#cli/emulators/publish/signer.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { BUNDLE_V03, readBundleContent } from '#shared/signature/layouts/bundle.ts'

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { localSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import { type SignedImage, simpleSigningPayload, tagLayer } from '#cli/emulators/publish/formats.ts'
 import {
   OCI_INDEX,
@@ -8,7 +9,6 @@ import {
   pushManifest,
 } from '#cli/emulators/publish/push.ts'
 import { pushSignatureTag, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import {
   SIGNATURE_ANNOTATION,
   SIMPLE_SIGNING,

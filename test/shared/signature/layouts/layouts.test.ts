@@ -1,5 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { certified, keylessSigner, pemOf, witnessed } from '#cli/emulators/publish/evidence.ts'
+import {
+  certified,
+  keylessSigner,
+  localSigner,
+  pemOf,
+  type Signer,
+  witnessed,
+} from '#cli/emulators/publish/evidence.ts'
 import {
   bundleReferrer,
   dsseBundle,
@@ -10,7 +17,6 @@ import {
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
-import { localSigner, type Signer } from '#cli/emulators/publish/signer.ts'
 import { MAX_SIGNATURE_READS } from '#shared/limits/signature.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'

@@ -7,7 +7,6 @@ import { containersOf } from './containers.ts'
 const MIRROR = 'kubernetes.io/config.mirror'
 const DELETION_COST = 'controller.kubernetes.io/pod-deletion-cost'
 
-/** The annotations that mean something to Kubernetes itself. */
 export function checkPodAnnotations(annotations: ObjectField, spec: ObjectField): void {
   if (!annotations.isSet) return
   if (!spec.has('nodeName'))

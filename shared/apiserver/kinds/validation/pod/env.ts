@@ -101,7 +101,6 @@ function checkMapRef(ref: ObjectField): void {
   ref.at('name').require()?.satisfies(asPrefix(dnsSubdomainErrors))
 }
 
-/** A field of the downward API. */
 export function checkFieldRef(ref: ObjectField, supported: readonly string[]): void {
   const path = ref.at('fieldPath').require()
   if (path === undefined) return

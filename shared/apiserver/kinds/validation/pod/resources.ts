@@ -3,7 +3,8 @@ import { isHugePages } from '../../defaults/pod.ts'
 import { thousandths } from '../../plugins/amounts.ts'
 import { amountOf, compareAmounts } from '../../strategy/pod-spec.ts'
 import type { ObjectField } from '../field.ts'
-import { qualifiedNameErrors } from '../names.ts'
+import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
+import { internal } from '../printed.ts'
 
 const STANDARD = /^(cpu|memory|ephemeral-storage|hugepages-.*)$/
 const OBJECT_COUNT =
@@ -84,4 +85,46 @@ export function containerResourceErrors(name: string): string[] {
   if (!name.includes('/')) return [...errors, 'must be a standard resource for containers']
   const isOdd = isExtended(name) && (errors.length > 0 || name.startsWith('requests.'))
   return isOdd ? [...errors, "doesn't follow extended resource name standard"] : errors
+}
+
+const SOURCES = ['resourceClaimName', 'resourceClaimTemplateName']
+const CLAIM = { Name: '', ResourceClaimName: null, ResourceClaimTemplateName: null }
+
+export function checkPodClaims(claims: ObjectField): void {
+  const seen = new Set<string>()
+  for (const claim of claims.items) {
+    const name = claim.at('name').require()
+    if (name?.passes(() => name.uniqueIn(seen))) name.satisfies(dnsLabelErrors)
+    const sources = SOURCES.flatMap((each) => claim.at(each).ifSet ?? [])
+    const refuse = (detail: string) => claim.invalid(detail, internal(claim.value, CLAIM))
+    if (sources.length === 0)
+      refuse('must specify one of: `resourceClaimName`, `resourceClaimTemplateName`')
+    if (sources.length > 1)
+      refuse('at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified')
+    for (const source of sources) source.satisfies(dnsSubdomainErrors)
+  }
+}
+
+/** The `claims` of a container. Each names a claim of the Pod, whole or one request of it. */
+export function checkClaimUses(uses: ObjectField, spec: ObjectField): void {
+  const declared = [...spec.at('resourceClaims').column('name')].filter(Boolean).sort()
+  const seen = new Set<string>()
+  const named = new Set<string>()
+  for (const use of uses.items) {
+    const [name, request] = [use.at('name').text, use.at('request')]
+    if (name === '') {
+      use.missing()
+      continue
+    }
+    if (seen.has(name)) use.duplicate(name)
+    else {
+      request.ifFilled?.satisfies(dnsLabelErrors)
+      if (!request.isFilled && named.has(name)) use.duplicate(name)
+      use.uniqueIn(seen, request.isFilled ? `${name}/${request.text}` : name)
+      named.add(name)
+    }
+    if (declared.includes(name)) continue
+    const known = declared.length === 0 ? ' which is empty' : `: ${declared.join(', ')}`
+    use.report('Not found', `must be one of the names in pod.spec.resourceClaims${known}`, name)
+  }
 }

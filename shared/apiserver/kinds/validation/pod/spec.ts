@@ -4,13 +4,11 @@ import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../name
 import { checkLabels } from '../selector.ts'
 import { ipErrors, MAX_INT32 } from '../values.ts'
 import { checkPodAnnotations, checkProfileAnnotations } from './annotations.ts'
-import { checkPodClaims } from './claims.ts'
 import { checkContainers, containersOf } from './containers.ts'
-import { checkResources } from './resources.ts'
+import { checkPodClaims, checkResources } from './resources.ts'
 import { checkAffinity, checkSpread, checkToleration } from './scheduling.ts'
-import { checkOs, checkPodSecurity } from './security.ts'
+import { checkHostProcess, checkOs, checkPodSecurity } from './security.ts'
 import { checkVolumes } from './volumes.ts'
-import { checkHostProcess } from './windows.ts'
 
 /**
  * Caches valid specs by minor version. A ReplicaSet shares the spec object of its Deployment, and a
